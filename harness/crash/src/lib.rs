@@ -13,6 +13,7 @@
 mod cases;
 mod commands;
 mod known;
+mod mount_point;
 mod report;
 mod saved;
 mod scratch;
@@ -22,7 +23,7 @@ mod worker;
 
 pub use commands::Commands;
 pub use report::Report;
-pub use saved::SavedState;
+pub use saved::{SavedCause, SavedState};
 pub use search::{Fault, Monitor, Options, Search};
 pub use subject::{
     ACKNOWLEDGED, Check, NeedsLiveRuns, Outcome, Recorded, STATE, Steps, Subject, SubjectSpec,

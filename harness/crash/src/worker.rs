@@ -81,7 +81,7 @@ impl<'a> Worker<'a> {
         worker.ask(&Request::Start {
             subject: subject.clone(),
             directory,
-            mount_point: scratch.work(),
+            mount_point: scratch.work.clone(),
         })?;
         Ok(worker)
     }
@@ -159,6 +159,7 @@ pub fn serve(open_server: fn(&str, &Path) -> Result<Box<dyn Subject>>) -> Result
     let mut opened: Option<Box<dyn Subject>> = None;
     let mut answer = |request| match (request, &mut opened) {
         (Request::Start { subject, directory, mount_point }, opened) => {
+            crate::mount_point::create(&mount_point, &directory.with_extension("root"))?;
             mount(Some(&directory), &mount_point, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;
             *opened = Some(match subject {
                 SubjectSpec::Commands(commands, seed) => commands.open(&mount_point, seed)?,

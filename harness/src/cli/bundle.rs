@@ -1,22 +1,22 @@
-//! `schism bundle`: packs a run into an archive that someone else can read and replay.
+//! `schism bundle`: packs a run or a crash state into an archive that someone else can read and replay.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use results::{Bundle, RunDirectory};
-use vm::Recording;
+use results::Bundle;
 
+use super::reproduction::{Reproduction, Unpack};
 use super::{Failure, print_error, say};
 
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The archive has a bug report, the plan, the files that the plan names, the reports and the logs.\nData directories, hidden files and private keys stay out. Read the logs before you publish them."
+    after_help = "The archive has a bug report, the plan, the files that the plan names, the reports and the logs.\nA crash state brings its files. Other data, hidden files and private keys stay out.\nRead the logs before you publish them."
 )]
 pub(crate) struct BundleArguments {
-    /// Run directory
+    /// Run directory, crash state or bundle
     run: PathBuf,
     /// The archive, which must not exist [default: SUITE-SEED.tar.gz]
     #[arg(long, value_name = "FILE")]
@@ -27,41 +27,39 @@ pub(crate) struct BundleArguments {
     /// Pack the recording and all files that it needs, for `replay --exact`
     #[arg(long)]
     recording: bool,
+    /// Also pack histories, data files and recordings that hold a secret
+    #[arg(long)]
+    include_secrets: bool,
 }
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
-    let out = write(arguments).map_err(Failure::usage)?;
+    let includes: Result<Vec<_>> = arguments.include.iter().map(|it| resolve_include(it)).collect();
+    let reproduction = Reproduction::open(&arguments.run, Unpack::Temporarily)?;
+    let name = reproduction.bundle_name()?;
+    let screen = reproduction.screen()?;
+    let mut bundle = reproduction.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
+    if !arguments.include_secrets {
+        bundle.withhold_secrets(&screen).map_err(Failure::usage)?;
+    }
+    let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
+    write(&bundle, &name, &out).map_err(Failure::usage)?;
     say(&format!("Bundle  {}", out.display())).map(|()| 0)
 }
 
-fn write(arguments: &BundleArguments) -> Result<PathBuf> {
-    let run = RunDirectory::open(&arguments.run)?;
-    ensure!(
-        run.summary().exists(),
-        "{} is not the directory of a finished run",
-        run.path().display()
-    );
-    let mut includes = Vec::new();
-    for path in &arguments.include {
-        ensure!(path.exists(), "--include: {} does not exist", path.display());
-        includes.push(std::path::absolute(path)?);
-    }
-    let (mut bundle, info) = (Bundle::collect(&run, &includes)?, results::load_info(&run)?);
-    if arguments.recording {
-        Recording::open(run.path())?.add_to(&mut bundle)?;
-    } else if Recording::is_in(run.path()) {
-        bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
-    }
-    let name = format!("{}-{}", info.suite.replace('/', "-"), info.seed);
-    let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
-    let file = File::create_new(&out)
+fn resolve_include(path: &Path) -> Result<PathBuf> {
+    ensure!(path.exists(), "--include: {} does not exist", path.display());
+    Ok(std::path::absolute(path)?)
+}
+
+fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {
+    let file = File::create_new(out)
         .with_context(|| format!("failed to create {} (see --out)", out.display()))?;
     // An error of standard output is reported with the last line.
     let list = |path: &Path, bytes: u64| drop(say(&format!("{bytes:>10}  {}", path.display())));
-    let written = bundle.write(&name, &file, &list).inspect_err(|_| drop(fs::remove_file(&out)));
+    let written = bundle.write(name, &file, &list).inspect_err(|_| drop(fs::remove_file(out)));
     written.with_context(|| format!("failed to write {}", out.display()))?;
     for warning in &bundle.warnings {
         print_error(&format!("warning: {warning}"));
     }
-    Ok(out)
+    Ok(())
 }

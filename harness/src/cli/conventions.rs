@@ -7,7 +7,7 @@ use super::{Arguments, help};
 
 /// Every other command must take the options of a result.
 const WITHOUT_VERDICT: &str = "adapter artifact bugs bundle completions doctor faults init logs man marks node scale \
-    schema serve store suites targets workloads check report shrink";
+    schema serve store suites targets workloads";
 
 /// Returns the visible commands below `parent` at any depth.
 fn commands(parent: &Command) -> Vec<Command> {

@@ -43,6 +43,8 @@ mod profile;
 mod recording;
 mod recover;
 mod replay;
+mod report;
+mod reproduction;
 mod result;
 mod run;
 mod run_options;
@@ -125,7 +127,7 @@ enum Command {
     /// Check recorded histories, without a cluster
     Check(check::CheckArguments),
     /// Check a finished run again and rewrite its reports
-    Report(check::ReportArguments),
+    Report(report::ReportArguments),
     /// Browse, filter and compare runs in a web browser
     Serve(serve::ServeArguments),
     /// List the embedded suites, or print one as a template
@@ -266,7 +268,7 @@ fn run_command_line() -> u8 {
         Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),
         Some(Command::Compare(arguments)) => compare::compare(&arguments),
         Some(Command::Check(arguments)) => check::check(&arguments),
-        Some(Command::Report(arguments)) => check::report(&arguments),
+        Some(Command::Report(arguments)) => report::report(&arguments),
         Some(Command::Serve(arguments)) => serve::serve(&arguments),
         Some(Command::Suites(arguments)) => suites(&arguments),
         Some(Command::Schema) => schema::schema(),

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use checker::{Finding, Verdict};
+use checker::Verdict;
 use clap::Args;
 use results::{RunDirectory, shell_word};
 
 use super::check::JudgeArguments;
 use super::execution::{Execution, conclude};
-use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
 use super::recording::{self, ExactArguments};
+use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
 use super::{Failure, exit_code, ground, print_error, say};
@@ -27,17 +27,17 @@ use crate::trials::{self, Kind, Outcome, Seeds};
 )]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
 pub(crate) struct ReplayArguments {
-    /// Run directory, saved crash state, or a plan such as plan.yaml
+    /// Run directory, crash state, bundle, or a plan such as plan.yaml
     plan: PathBuf,
     /// Directory for the new runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
-    runs: PathBuf,
+    pub(super) runs: PathBuf,
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
     pcap: bool,
     /// Run in QEMU, and keep a recording for --exact
     #[arg(long)]
-    record: bool,
+    pub(super) record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
         long = "network-mode",
@@ -49,70 +49,56 @@ pub(crate) struct ReplayArguments {
     tier: Tier,
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
-    times: u16,
+    pub(super) times: u16,
     /// For an executor's runs: run in the plan's own directory, and show this command in the reports
     #[arg(long, hide = true, value_name = "COMMAND")]
     repeat: Option<String>,
     #[command(flatten)]
     execution: Execution,
     #[command(flatten)]
-    judge: JudgeArguments,
+    pub(super) judge: JudgeArguments,
     #[command(flatten)]
-    exact: ExactArguments,
+    pub(super) exact: ExactArguments,
     #[command(flatten)]
     result: ResultOptions,
 }
 
-/// Runs the plan of an earlier run again.
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    arguments.result.report("replay", |reporter| repeat(arguments, reporter))
+    arguments.result.report("replay", |reporter| {
+        Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?
+            .replay(arguments, reporter)
+    })
 }
 
-fn repeat(arguments: &ReplayArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+/// Runs the plan of `reproduction` again.
+pub(super) fn replay_plan(
+    reproduction: &Reproduction,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
     let ReplayArguments {
-        plan: source,
-        runs,
-        tier,
-        times,
-        execution,
-        judge,
-        repeat,
-        pcap,
-        record,
-        exact,
-        ..
+        plan: source, tier, times, execution, judge, repeat, pcap, record, ..
     } = arguments;
-    if exact.exact {
-        return recording::replay(source, runs, exact, *judge, reporter);
-    }
-    if crash::SavedState::is_in(source) {
-        if *record {
-            return Err(Failure::usage(anyhow!(
-                "--record needs a run or a plan, not a crash state"
-            )));
-        }
-        return super::crash_points::replay(source, *times);
-    }
-    let path = RunDirectory::open(source).map_or_else(|_| source.clone(), |run| run.plan());
-    let mut plan = read_plan(&path)?;
+    let runs = &reproduction.resolve(&arguments.runs)?;
+    let _entered = reproduction.enter()?;
+    let mut plan = reproduction.plan()?;
     plan.suite.pcap |= pcap;
     ground::check(&plan.suite, *tier)?;
     if *record {
         recording::check(&plan.suite)?;
     }
-    // The link `latest` will name the new run; the resolved path still names this plan.
-    let path = path.canonicalize().unwrap_or(path);
     if *times > 1 || execution.seeds.is_some() || execution.time_limit.is_some() {
-        return replay_many(&plan, &path, arguments);
+        let before = trials::kinds(&reproduction.saved_findings());
+        return replay_many(&plan, &before, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
-        Some(_) => (unused_directory(&path)?, String::new()),
+        Some(_) => (unused_directory(&reproduction.plan_file())?, String::new()),
         None => (create_directory(&plan, runs, reporter)?, runs_option(runs)),
     };
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
-        let (command, path) = (command_name(), shell_word(&path));
+        let command = reproduction.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command} replay {path}{record}{runs}{}{}", tier.words(), judge.words())
+        format!("{command}{record}{runs}{}{}", tier.words(), judge.words())
     });
     let result = execute(&plan, &directory, *tier, *record, &repeat, *judge);
     reporter.add_run(directory.path(), &source.to_string_lossy());
@@ -129,10 +115,16 @@ fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
 }
 
 /// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
-fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<u8, Failure> {
+fn replay_many(
+    plan: &Plan,
+    before: &[Kind],
+    runs: &Path,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
     let mut executor = arguments.execution.graceful_executor(arguments.tier, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
-    let runs = trials::home(&arguments.runs.join("replays"));
+    let runs = reporter.home(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
     let (mut outcomes, all) = (Vec::new(), tasks.size_hint().0);
@@ -148,6 +140,7 @@ fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<
             ))
             .map_err(|it| it.error)?;
         }
+        reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
         outcomes.push(outcome);
         if outcomes.len() < all {
             print_error(&format!("{} of {all} runs done", outcomes.len()));
@@ -158,7 +151,7 @@ fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<
         if result.is_err() {
             say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
         }
-        say(&format_counts(&outcomes, &found_before(path)))?;
+        say(&format_counts(&outcomes, before))?;
         say(&format!("\nThe runs are in {}", runs.display()))?;
     }
     match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
@@ -166,13 +159,6 @@ fn replay_many(plan: &Plan, path: &Path, arguments: &ReplayArguments) -> Result<
         Verdict::Invalid => Ok(exit_code(Verdict::Invalid)),
         verdict => conclude(verdict, result),
     }
-}
-
-/// Returns the anomalies that the original run found, if `plan` is in a run directory.
-fn found_before(plan: &Path) -> Vec<Kind> {
-    let run = plan.parent().and_then(|home| RunDirectory::open(home).ok());
-    let findings = run.and_then(|run| trials::read::<Vec<Finding>>(&run.findings()).ok());
-    trials::kinds(&findings.unwrap_or_default())
 }
 
 /// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
@@ -205,7 +191,7 @@ fn format_counts(outcomes: &[Outcome], before: &[Kind]) -> String {
 mod tests {
     use std::time::Duration;
 
-    use checker::Anomaly;
+    use checker::{Anomaly, Finding};
 
     use super::*;
 

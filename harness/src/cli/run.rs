@@ -246,14 +246,7 @@ pub(super) fn check_run(
         let commands = ending.command_findings.clone();
         move || {
             show_phase();
-            super::check::judge_and_render(
-                &directory,
-                &info,
-                &plan,
-                commands.as_deref(),
-                arguments,
-                status_line::clear,
-            )
+            super::check::judge_and_render(&directory, &info, &plan, commands.as_deref(), arguments)
         }
     };
     // The signal with which an executor stops its runs must not discard a history that is being judged.

@@ -3,11 +3,15 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use checker::Verdict;
 use clap::Args;
-use results::RunDirectory;
+use results::batch::Run;
+use results::{Bundle, shell_word};
 
 use super::execution::Execution;
-use super::{Failure, command_name, print_error, say};
+use super::reproduction::{Reproduction, Unpack};
+use super::result::{Reporter, ResultOptions};
+use super::{Failure, command_name, default_runs, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::words::duration_or_seconds;
 use crate::trials;
@@ -22,7 +26,7 @@ until the bug is fixed, and then with 0, or with 2 if the server now refuses its
 #[derive(Debug, Args)]
 #[command(after_help = HOW)]
 pub(crate) struct ShrinkArguments {
-    /// Directory of an invalid run
+    /// Directory or bundle of an invalid run
     directory: PathBuf,
     /// Keep an anomaly of this checker; if omitted, of the one that the suite expects, or the first found
     #[arg(long, value_name = "NAME")]
@@ -45,6 +49,8 @@ pub(crate) struct ShrinkArguments {
         default_value_t
     )]
     tier: Tier,
+    #[command(flatten)]
+    result: ResultOptions,
 }
 
 /// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
@@ -56,11 +62,17 @@ fn budget(text: &str) -> Result<Duration, String> {
 
 /// Shrinks the plan of a run, and writes the result.
 pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
+    arguments.result.report("shrink", |reporter| search(arguments, reporter))
+}
+
+fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let reproduction = Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
+    reproduction.require_shrinkable()?;
+    let directory = reproduction.directory()?;
+    let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
+    let out = reproduction.resolve(&out)?;
+    let _entered = reproduction.enter()?;
     let begun = Instant::now();
-    // The link `latest` may name another run before this ends, so it is resolved first.
-    let path = arguments.directory.canonicalize().unwrap_or_else(|_| arguments.directory.clone());
-    let directory = RunDirectory::open(&path).map_err(Failure::usage)?;
-    let out = arguments.out.clone().unwrap_or_else(|| directory.path().join("smallest.yaml"));
     let how = Shrink {
         tries: arguments.times.into(),
         deadline: begun + arguments.time_limit,
@@ -69,7 +81,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
         executor: Execution::default().executor(arguments.tier)?,
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
-    let smallest = how.carry_out(&directory, wanted, &print_error);
+    let smallest = how.carry_out(reproduction.plan()?, &directory, wanted, &print_error);
     let Smallest { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
@@ -77,7 +89,18 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
     say(&format!("Fails   in {rate}"))?;
     say(&format!("Plan    {}", out.display()))?;
-    let (command, tier) = (command_name(), arguments.tier.words());
-    say(&format!("Repeat  {command} replay {}{tier}", results::shell_word(&out)))?;
+    let repeat =
+        format!("{} replay {}{}", command_name(), shell_word(&out), arguments.tier.words());
+    say(&format!("Repeat  {repeat}"))?;
+    if let Some(bundle) = reproduction.working_directory() {
+        say(&format!("        in {}", bundle.display()))?;
+    }
+    if arguments.result.results.is_some() {
+        let copy = reporter.home(&default_runs())?.join("smallest.yaml");
+        trials::write_yaml(&plan, &copy).map_err(Failure::harness)?;
+    }
+    // The case is the search, which has succeeded.
+    let case = reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::Valid);
+    reporter.add(Run { details: format!("{told}, {faults}; fails in {rate}"), repeat, ..case });
     Ok(0)
 }

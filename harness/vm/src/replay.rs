@@ -119,9 +119,7 @@ impl Recording {
         }
         for (name, value) in &self.manifest.job.environment {
             if secrets::is_secret_variable(name, value) {
-                bundle.warnings.push(format!(
-                    "the recording has the value of {name}, and the logs are not masked"
-                ));
+                bundle.warnings.push(format!("the recording has the value of {name}"));
             }
         }
         bundle.describe_exact_replay(&self.manifest.qemu_version);

@@ -32,6 +32,11 @@ impl Scope {
         Scope { not_checked: summary.not_checked.clone(), ..Scope::of_findings(findings) }
     }
 
+    /// Returns what `history` records as not checked.
+    pub fn gaps_in(history: &checker::History) -> Vec<String> {
+        crate::run::not_checked::list(history)
+    }
+
     pub(super) fn of_findings(findings: &[Finding]) -> Scope {
         let decided = findings.iter().filter(|it| it.verdict != Verdict::Unknown);
         Scope { checked: decided.map(wording::checker).unique().collect(), ..Scope::default() }

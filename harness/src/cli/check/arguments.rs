@@ -10,16 +10,18 @@ use clap::Args;
 
 use super::JudgeArguments;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
+use crate::cli::result::ResultOptions;
 
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
 // This command always prints every result.
 #[command(mut_arg("verbose", |argument| argument.hide(true)))]
+#[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
-    /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; or the directory of a run of
-    /// schism, Jepsen or etcd's robustness tests
+    /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; the directory of a run of
+    /// schism, Jepsen or etcd's robustness tests; a crash state; or a bundle
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
     /// Properties to check; inferred if omitted
@@ -60,11 +62,8 @@ pub(crate) struct CheckArguments {
     /// Whether values are `[key value]` tuples, as written by jepsen.independent: yes, no or auto
     #[arg(long, value_enum, default_value_t = Tuples::Auto, hide_possible_values = true)]
     pub(super) tuples: Tuples,
-    /// Print a JSON array with each history's path, verdict and findings
-    #[arg(long)]
-    pub(super) json: bool,
     /// Print only stable identifiers, as JSON for snapshot tests
-    #[arg(long, alias = "normalised", conflicts_with_all = ["json", "verify"])]
+    #[arg(long, alias = "normalised", conflicts_with_all = ["json", "output", "verify"])]
     pub(super) normalized: bool,
     /// Write a proof of the verdict on one property, for --verify (default:
     /// linearizability, or strict-serializable for transactions)
@@ -88,6 +87,8 @@ pub(crate) struct CheckArguments {
     pub(super) stats: bool,
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
+    #[command(flatten)]
+    pub(super) result: ResultOptions,
 }
 
 pub(super) const ONLY_BANKS: &str =
@@ -173,6 +174,12 @@ fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 }
 
 impl CheckArguments {
+    /// Whether the options ask for more than a saved result can give.
+    pub(super) fn needs_history(&self) -> bool {
+        !self.promises.is_empty()
+            || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
+    }
+
     /// Returns `history` as the options ask to check it. The checkers of a plan get operations as recorded.
     pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
         if !has_plan || !self.promises.is_empty() {

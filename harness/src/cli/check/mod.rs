@@ -1,4 +1,4 @@
-//! `schism check` and `report`: judge recorded histories and render their reports, without a cluster.
+//! `schism check`: checks recorded histories and renders their reports, without a cluster.
 
 mod arguments;
 mod exporting;
@@ -20,11 +20,13 @@ use serde::Serialize;
 pub(crate) use self::arguments::CheckArguments;
 use self::reading::Reading;
 use self::source::Source;
+use super::reproduction::Reproduction;
+use super::result::Reporter;
 use super::{Failure, WRONG_USAGE, exit_code, print_error, say, style};
 use crate::cli::time_budget::TimeBudget;
 use crate::plan::Plan;
 use crate::plan::words::duration_or_seconds;
-use crate::run::judge;
+use crate::run::{judge, status_line};
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);
 
@@ -60,7 +62,7 @@ impl JudgeArguments {
     }
 
     /// Starts the time limit.
-    fn start(self) -> TimeBudget {
+    pub(super) fn start(self) -> TimeBudget {
         TimeBudget::start(self.time_budget)
     }
 
@@ -73,21 +75,13 @@ impl JudgeArguments {
     }
 }
 
-/// Arguments of `schism report`
-#[derive(Debug, Args)]
-pub(crate) struct ReportArguments {
-    /// Run directory
-    directory: PathBuf,
-    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
-    #[arg(long)]
-    run_checkers: bool,
-    #[command(flatten)]
-    judge: JudgeArguments,
-}
-
 /// Judges each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
 /// still judged, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
+    arguments.result.without_json_flag().report("check", |reporter| check_all(arguments, reporter))
+}
+
+fn check_all(arguments: &CheckArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     arguments.validate().map_err(Failure::usage)?;
     let mut all = Vec::new();
     for path in &arguments.histories {
@@ -99,13 +93,14 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
         if arguments.normalized && judged.error.is_none() {
             let findings = results::NormalizedFindings::v1(&judged.findings);
             say(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)?;
-        } else if !arguments.json && arguments.verify.is_none() && judged.error.is_none() {
+        } else if !arguments.result.json && arguments.verify.is_none() && judged.error.is_none() {
             say(&one_line(&path.to_string_lossy(), MESSAGE_CHARS))?;
             say(&results::findings_text(&judged.findings, &judged.faults, style()))?;
         }
+        judged.add_to(reporter);
         all.push(judged);
     }
-    if arguments.json {
+    if arguments.result.json {
         say(&serde_json::to_string_pretty(&all).map_err(Failure::harness)?)?;
     }
     if all.iter().any(|judged| judged.error.is_some()) {
@@ -123,6 +118,9 @@ struct Judged<'a> {
     /// The faults that the history names.
     #[serde(skip)]
     faults: Vec<FaultWindow>,
+    /// The limits that a run has recorded.
+    #[serde(skip)]
+    not_checked: Vec<String>,
     /// What was repaired or skipped in its file.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -134,7 +132,25 @@ struct Judged<'a> {
 impl Judged<'_> {
     fn of(history: &Path, verdict: Verdict, warnings: Vec<String>) -> Judged<'_> {
         let (findings, faults) = (Vec::new(), Vec::new());
-        Judged { history, verdict, findings, faults, warnings, error: None }
+        Judged {
+            history,
+            verdict,
+            findings,
+            faults,
+            not_checked: Vec::new(),
+            warnings,
+            error: None,
+        }
+    }
+
+    fn add_to(&self, reporter: &mut Reporter) {
+        let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
+        case.explain_findings(&self.findings);
+        case.scope.not_checked.extend(self.not_checked.iter().cloned());
+        if let Some(error) = &self.error {
+            case.message.clone_from(error);
+        }
+        reporter.add(case);
     }
 }
 
@@ -153,6 +169,12 @@ fn unread<'a>(path: &'a Path, failure: &Failure) -> Judged<'a> {
 
 fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a>, Failure> {
     let source = Source::at(path).map_err(Failure::usage)?;
+    if !arguments.needs_history()
+        && let Some(findings) = source.run.as_ref().and_then(Reproduction::findings_without_history)
+    {
+        let verdict = worst(&findings);
+        return Ok(Judged { findings, ..Judged::of(path, verdict, Vec::new()) });
+    }
     if let Some(export) = &arguments.export {
         ensure_not_overwritten(&source, export).map_err(Failure::usage)?;
     }
@@ -202,7 +224,8 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
         warnings.push(mixed);
     }
     let faults = reading.history.faults();
-    Ok(Judged { findings, faults, ..Judged::of(path, verdict, warnings) })
+    let not_checked = results::batch::Scope::gaps_in(&reading.history);
+    Ok(Judged { findings, faults, not_checked, ..Judged::of(path, verdict, warnings) })
 }
 
 fn worst(findings: &[Finding]) -> Verdict {
@@ -222,7 +245,7 @@ fn ensure_not_overwritten(source: &Source, export: &Path) -> anyhow::Result<()> 
 }
 
 fn findings(
-    run: Option<&RunDirectory>,
+    run: Option<&Reproduction>,
     history: &History,
     arguments: &CheckArguments,
     terms: &Terms,
@@ -249,18 +272,8 @@ fn findings(
         findings.extend(checker::selection::unchecked_results(history, &promises));
         return Ok(findings);
     }
-    if let Some(directory) = run {
-        let plan = super::input::read_plan(&directory.plan())?;
-        if arguments.run_checkers {
-            return Ok(judge::check_with_commands(
-                &plan,
-                None,
-                history,
-                &directory.history(),
-                &terms.budget,
-            ));
-        }
-        return Ok(judge::judge_run(&plan, history, &terms.budget));
+    if let Some(run) = run {
+        return run.recheck(&run.plan()?, history, arguments.run_checkers, &terms.budget);
     }
     let checkers = checker::for_history(history, terms);
     if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Promise::Bank.name()) {
@@ -317,27 +330,7 @@ fn peak_memory() -> Option<u64> {
     Some(kilobytes * 1024 / 1_000_000)
 }
 
-/// Judges a finished run again, and rewrites its reports.
-pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    let directory = RunDirectory::open(&arguments.directory).map_err(Failure::usage)?;
-    let plan = super::input::read_plan(&directory.plan())?;
-    if let Some(command) = judge::commands(&plan).first().filter(|_| !arguments.run_checkers) {
-        let command = one_line(&command.to_string(), MESSAGE_CHARS);
-        return Err(Failure::usage(anyhow::anyhow!(
-            "this run is checked by the command {command}; add --run-checkers if you trust it"
-        )));
-    }
-    let info = results::load_info(&directory)
-        .with_context(|| {
-            let path = arguments.directory.display();
-            format!("this run never completed; `schism check {path}` checks what it recorded")
-        })
-        .map_err(Failure::usage)?;
-    let verdict = judge_and_render(&directory, &info, &plan, None, arguments.judge, || ())?;
-    Ok(exit_code(verdict))
-}
-
-/// Judges the history of a run, writes the reports, and prints the verdict. Calls `before_printing` before printing.
+/// Judges the history of a run, writes the reports, and prints the verdict.
 /// This executes the plan's checker commands unless their findings are given.
 pub(crate) fn judge_and_render(
     directory: &RunDirectory,
@@ -345,7 +338,6 @@ pub(crate) fn judge_and_render(
     plan: &Plan,
     command_findings: Option<&[Finding]>,
     arguments: JudgeArguments,
-    before_printing: impl FnOnce(),
 ) -> Result<Verdict, Failure> {
     let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
     let findings = judge::check_with_commands(
@@ -355,19 +347,26 @@ pub(crate) fn judge_and_render(
         &directory.history(),
         arguments.start().budget(),
     );
-    let summary = results::render_with_known(
-        directory,
-        info,
-        &history,
-        &findings,
-        &plan.suite.known_failures,
-    )
-    .context("failed to write the report")
-    .map_err(Failure::harness)?;
-    before_printing();
+    render(directory, info, plan, &history, &findings, arguments)
+}
+
+/// Writes the reports of a run, and prints its verdict.
+pub(super) fn render(
+    directory: &RunDirectory,
+    info: &RunInfo,
+    plan: &Plan,
+    history: &History,
+    findings: &[Finding],
+    arguments: JudgeArguments,
+) -> Result<Verdict, Failure> {
+    let summary =
+        results::render_with_known(directory, info, history, findings, &plan.suite.known_failures)
+            .context("failed to write the report")
+            .map_err(Failure::harness)?;
+    status_line::clear();
     let render =
         if arguments.verbose { results::verdict_text } else { results::brief_verdict_text };
-    say(&render(&summary, &findings, &directory.report_html(), style()))?;
+    say(&render(&summary, findings, &directory.report_html(), style()))?;
     Ok(summary.verdict)
 }
 

@@ -11,16 +11,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail, ensure};
 use results::RunDirectory;
 
+use crate::cli::Failure;
+use crate::cli::reproduction::{Reproduction, Unpack};
+
 /// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
 const DEPTH: usize = 3;
 
 /// The files of a history.
-#[derive(Debug)]
 pub(super) struct Source {
     /// The files, whose events belong to one history.
     pub(super) files: Vec<PathBuf>,
-    /// The run directory, if the history was recorded by schism.
-    pub(super) run: Option<RunDirectory>,
+    /// The run or crash state, if the history was recorded by schism.
+    pub(super) run: Option<Reproduction>,
     /// The other files of an etcd report's clients.
     pub(super) unread: Vec<PathBuf>,
 }
@@ -28,7 +30,7 @@ pub(super) struct Source {
 impl Source {
     /// Finds the history that `path` names.
     pub(super) fn at(path: &Path) -> Result<Source> {
-        if !path.is_dir() {
+        if !path.is_dir() && !Reproduction::is_at(path) {
             return Ok(Source { unread: rest_of_report(path)?, ..Source::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
@@ -46,11 +48,19 @@ impl Source {
         Source { files: vec![path], run: None, unread: Vec::new() }
     }
 
+    fn of_schism(path: &Path) -> Result<Source, Failure> {
+        let run = Reproduction::open(path, Unpack::Temporarily)?;
+        let history = run.directory()?.history();
+        Ok(Source { run: Some(run), ..Source::file(history) })
+    }
+
     fn in_directory(path: &Path) -> Result<Option<Source>> {
-        let run = RunDirectory::open(path)?;
-        let own = run.history();
-        if own.exists() {
-            return Ok(Some(Source { run: Some(run), ..Source::file(own) }));
+        if Reproduction::is_at(path) || RunDirectory::open(path)?.history().exists() {
+            let source = Source::of_schism(path).map_err(|failure| failure.error)?;
+            // The user may have compressed the history.
+            if source.files[0].exists() || of_jepsen(path).is_none() {
+                return Ok(Some(source));
+            }
         }
         if let Some(history) = of_jepsen(path) {
             return Ok(Some(Source::file(history)));

@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 use crash::{Commands, Fault, Options, SubjectSpec};
 use sandbox::disk::recording::Model;
 
-pub(super) use self::recorded::{replay, worker};
+pub(super) use self::recorded::{enter_sandbox, failure, worker};
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions};

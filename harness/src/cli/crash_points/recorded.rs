@@ -1,11 +1,10 @@
-//! Runs a search over a recording, checks a saved state again, and serves as a worker for both.
+//! Runs a search over a recording, and serves as a worker.
 
-use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::Verdict;
-use crash::{Monitor, Options, SavedState, Search, SubjectSpec, SymptomKind, UsageError};
+use crash::{Monitor, Options, Search, SubjectSpec, UsageError};
 
 use super::CrashPointsArguments;
 use crate::cli::result::Reporter;
@@ -33,12 +32,12 @@ impl Monitor for Executor {
     }
 }
 
-fn failure(error: anyhow::Error) -> Failure {
+pub(in crate::cli) fn failure(error: anyhow::Error) -> Failure {
     if error.is::<UsageError>() { Failure::usage(error) } else { Failure::harness(error) }
 }
 
 /// Builds the target if there is one, and enters a sandbox.
-pub(super) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
+pub(in crate::cli) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
     match plan {
         Some(plan) => ground::enter(plan, Tier::Namespaces).map(drop),
         None => Tier::Namespaces.enter().map(drop).map_err(Failure::harness),
@@ -83,43 +82,6 @@ pub(super) fn search(
         }
         (verdict, _) => Ok(Some(exit_code(verdict))),
     }
-}
-
-/// Checks the state that a search has saved in `directory`, up to so many `times`.
-pub(in crate::cli) fn replay(directory: &Path, times: u16) -> Result<u8, Failure> {
-    let saved = SavedState::read(directory).map_err(Failure::usage)?;
-    let directory =
-        directory.canonicalize().context("failed to find the state").map_err(Failure::usage)?;
-    if directory != saved.directory || std::env::set_current_dir(&saved.working_directory).is_err()
-    {
-        print_error(
-            "note: the state was moved, so its commands run in the current directory, and its data has another path",
-        );
-    }
-    let plan = match &saved.subject {
-        SubjectSpec::Server(plan) => {
-            Some(Plan::parse("the saved plan", plan).map_err(Failure::usage)?)
-        }
-        SubjectSpec::Commands(..) => None,
-    };
-    enter_sandbox(plan.as_ref())?;
-    let (executor, mut verdict) =
-        (Executor::new(None, None, "").map_err(Failure::harness)?, Verdict::Valid);
-    for _ in 0..times {
-        let Some(symptom) = saved.check(&directory, &|| !executor.is_stopped()).map_err(failure)?
-        else {
-            continue;
-        };
-        say(format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim())?;
-        verdict = match symptom.kind {
-            SymptomKind::Detected => continue,
-            SymptomKind::Undecided => Verdict::Unknown,
-            SymptomKind::Violation | SymptomKind::Timeout => Verdict::Invalid,
-        };
-        break;
-    }
-    say(&format!("Verdict {verdict}"))?;
-    Ok(exit_code(verdict))
 }
 
 /// Runs the hidden command of a worker.

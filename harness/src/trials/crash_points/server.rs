@@ -23,6 +23,8 @@ use crate::run::clients::Clients;
 use crate::run::judge::read_history;
 
 pub(super) const NODE: &str = "n1";
+/// Marks the summary of a crash state, in all releases.
+pub(crate) const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why the crash states of `suite` need live runs, if they do.
 pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
@@ -109,7 +111,7 @@ impl Subject for ServerSubject {
         let info = RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
-            tier: "a recorded crash state".to_owned(),
+            tier: NETWORK_MODE.to_owned(),
             started: jiff::Timestamp::now(),
             repeat: repeat.to_owned(),
             nodes: plan.suite.node_names(),

@@ -90,6 +90,6 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         executor: explorer.executor.clone(),
     };
     let wanted = Wanted { checker: Some(&bug.checker), anomaly: Some(&bug.anomaly) };
-    let plan = shrink.carry_out(&run, wanted, &|_| {})?.plan;
+    let plan = shrink.carry_out(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

@@ -127,14 +127,14 @@ struct Search<'s> {
 }
 
 impl Shrink {
-    /// Shrinks the first `wanted` anomaly that the run in `directory` has found.
+    /// Shrinks the first `wanted` anomaly that the run of `plan` in `directory` has found.
     pub(crate) fn carry_out(
         &self,
+        mut plan: Plan,
         directory: &RunDirectory,
         wanted: Wanted<'_>,
         tell: &dyn Fn(&str),
     ) -> Result<Smallest> {
-        let mut plan = trials::read_plan(&directory.plan())?;
         plan.suite.pcap = false;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
         // A new bug comes before the known ones.

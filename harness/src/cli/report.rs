@@ -1,0 +1,94 @@
+//! `schism report`: checks a finished run or a crash state again, and rewrites its reports.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, anyhow};
+use checker::{Finding, Verdict};
+use clap::Args;
+use results::printable::one_line;
+
+use super::check::{JudgeArguments, render};
+use super::reproduction::{Reproduction, Unpack};
+use super::result::{Reporter, ResultOptions};
+use super::{Failure, default_runs, exit_code, say, style};
+use crate::run::judge;
+
+/// Arguments of `schism report`
+#[derive(Debug, Args)]
+#[command(after_help = "A saved violation is kept, even if this check does not find it again.")]
+pub(crate) struct ReportArguments {
+    /// Run directory, crash state or bundle
+    directory: PathBuf,
+    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
+    #[arg(long)]
+    run_checkers: bool,
+    #[command(flatten)]
+    judge: JudgeArguments,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
+    arguments.result.report("report", |reporter| {
+        let reproduction =
+            Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
+        // The new reports must mask what the old ones did.
+        reproduction.screen()?;
+        let verdict = match reproduction.findings_without_history() {
+            Some(findings) => report_findings(&reproduction, &findings, reporter),
+            None => report_history(&reproduction, arguments, reporter),
+        };
+        verdict.map(exit_code)
+    })
+}
+
+fn report_history(
+    reproduction: &Reproduction,
+    arguments: &ReportArguments,
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
+    let directory = reproduction.directory()?;
+    let plan = reproduction.plan()?;
+    if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
+    {
+        let command = one_line(&command.to_string(), 2_000);
+        return Err(Failure::usage(anyhow!(
+            "this run is checked by the command {command}; add --run-checkers if you trust it"
+        )));
+    }
+    let source = arguments.directory.to_string_lossy();
+    let mut info = results::load_info(&directory)
+        .with_context(|| {
+            format!("this run never completed; `schism check {source}` checks what it recorded")
+        })
+        .map_err(Failure::usage)?;
+    if reproduction.is_bundled() {
+        info.repeat = reproduction.replay_command();
+    }
+    let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
+    let budget = arguments.judge.start();
+    let mut findings =
+        reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
+    reproduction.keep_violations(&mut findings);
+    let verdict = render(&directory, &info, &plan, &history, &findings, arguments.judge)?;
+    reporter.add_run(directory.path(), &source);
+    Ok(verdict)
+}
+
+/// Writes the JUnit file. The other reports need a history.
+fn report_findings(
+    reproduction: &Reproduction,
+    findings: &[Finding],
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
+    let (suite, _) = reproduction.suite_and_seed()?;
+    let path = reproduction.directory()?.junit();
+    let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
+    results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
+    say(&format!(
+        "{}\nReport  {}",
+        results::findings_text(findings, &[], style()),
+        path.display()
+    ))?;
+    reproduction.add_case(findings, reporter)
+}

@@ -1,0 +1,155 @@
+//! What `replay`, `report`, `check`, `shrink` and `bundle` take: a plan, a crash state or a recording.
+//!
+//! Each may be a directory, an unpacked bundle or an archive. Only this module tells them apart.
+
+mod files;
+mod open;
+mod recheck;
+mod replay;
+
+use std::env;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use crash::{SavedState, SubjectSpec};
+use results::{Bundle, RunDirectory, shell_word};
+use tempfile::TempDir;
+
+pub(super) use self::open::Unpack;
+use super::input::read_plan;
+use super::{Failure, command_name};
+use crate::plan::Plan;
+
+pub(super) struct Reproduction {
+    kind: Kind,
+    /// A plan file, or the directory of a run or crash state.
+    path: PathBuf,
+    /// The top of its unpacked bundle.
+    bundle: Option<PathBuf>,
+    /// Removes an unpacked archive when dropped.
+    _temporary: Option<TempDir>,
+}
+
+enum Kind {
+    /// A plan, alone or with its run. A replay repeats its faults.
+    Plan,
+    /// The files that a crash has left. A replay starts the program on a copy. Earlier releases left the state out of
+    /// its bundle.
+    CrashState(Option<Box<SavedState>>),
+    /// A run that can also be replayed instruction by instruction.
+    Recording,
+}
+
+/// Restores the current directory when dropped.
+pub(super) struct Entered(PathBuf);
+
+impl Drop for Entered {
+    fn drop(&mut self) {
+        let _ = env::set_current_dir(&self.0);
+    }
+}
+
+impl Reproduction {
+    /// Returns the directory with the results. A plan alone has none.
+    pub(super) fn directory(&self) -> Result<RunDirectory, Failure> {
+        if self.path.is_file() {
+            let path = shell_word(&self.path);
+            return Err(Failure::usage(anyhow!(
+                "{path} is no run, crash state or bundle; if it is a plan, `schism replay {path}` runs it"
+            )));
+        }
+        RunDirectory::open(&self.path).map_err(Failure::usage)
+    }
+
+    pub(super) fn plan_file(&self) -> PathBuf {
+        RunDirectory::open(&self.path)
+            .map_or_else(|_| self.path.clone(), |run| Bundle::plan_of(&run))
+    }
+
+    pub(super) fn plan(&self) -> Result<Plan, Failure> {
+        read_plan(&self.plan_file())
+    }
+
+    pub(super) fn is_bundled(&self) -> bool {
+        self.bundle.is_some()
+    }
+
+    pub(super) fn replay_command(&self) -> String {
+        let argument = match (&self.bundle, &self.kind) {
+            (Some(bundle), _) => shell_word(bundle),
+            (None, Kind::CrashState(_)) => shell_word(&self.path),
+            (None, Kind::Plan | Kind::Recording) => shell_word(self.plan_file()),
+        };
+        format!("{} replay {argument}", command_name())
+    }
+
+    /// Returns the name of the suite, and the seed.
+    pub(super) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
+        if let Kind::CrashState(Some(state)) = &self.kind {
+            return Ok(match &state.subject {
+                SubjectSpec::Commands(test, seed) => {
+                    (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
+                }
+                SubjectSpec::Server(plan) => {
+                    parse_saved(plan).map(|it| (it.suite.suite, it.seed))?
+                }
+            });
+        }
+        let info = results::load_info(&self.directory()?)
+            .with_context(|| {
+                format!("{} is not the directory of a finished run", self.path.display())
+            })
+            .map_err(Failure::usage)?;
+        Ok((info.suite, info.seed))
+    }
+
+    /// Fails for a crash state, whose failure does not follow from a plan.
+    pub(super) fn require_shrinkable(&self) -> Result<(), Failure> {
+        match self.kind {
+            Kind::Plan | Kind::Recording => Ok(()),
+            Kind::CrashState(_) => Err(Failure::usage(anyhow!(
+                "a crash state cannot be shrunk: it is a fixed set of files, and `crash-points` has already reduced its \
+                 losses. For a shorter history, search again with a shorter workload or --window"
+            ))),
+        }
+    }
+
+    /// Returns the directory in which its commands run, unless that is the current one.
+    pub(super) fn working_directory(&self) -> Option<&Path> {
+        match (&self.bundle, &self.kind) {
+            (None, Kind::CrashState(Some(state))) if state.directory == self.path => {
+                Some(state.working_directory.as_path()).filter(|it| it.is_dir())
+            }
+            (bundle, _) => bundle.as_deref(),
+        }
+    }
+
+    /// Returns a path from the command line in a form that also holds in its working directory.
+    pub(super) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
+        match self.working_directory() {
+            Some(_) => std::path::absolute(path).map_err(Failure::usage),
+            None => Ok(path.to_owned()),
+        }
+    }
+
+    /// Changes to its working directory. Paths from the command line must be resolved before.
+    pub(super) fn enter(&self) -> Result<Option<Entered>, Failure> {
+        let Some(directory) = self.working_directory() else { return Ok(None) };
+        let previous = env::current_dir().map_err(Failure::usage)?;
+        env::set_current_dir(directory)
+            .with_context(|| format!("failed to enter {}", directory.display()))
+            .map_err(Failure::usage)?;
+        Ok(Some(Entered(previous)))
+    }
+}
+
+fn parse_saved(plan: &str) -> Result<Plan, Failure> {
+    Plan::parse("the saved plan", plan).map_err(Failure::usage)
+}
+
+fn missing_state() -> Failure {
+    Failure::usage(anyhow!(
+        "this crash state lacks its crashed files, which earlier releases left out of bundles; pack the original \
+         cause directory again"
+    ))
+}

@@ -1,0 +1,112 @@
+//! Finds out what a path names, and unpacks archives.
+
+use std::path::Path;
+use std::{env, fs};
+
+use anyhow::{Context, Result, bail};
+use crash::SavedState;
+use results::{Bundle, RunDirectory};
+use tempfile::TempDir;
+use vm::Recording;
+
+use super::{Kind, Reproduction};
+use crate::cli::{Failure, print_error};
+use crate::trials::crash_points::server::NETWORK_MODE;
+
+/// Where an archive is unpacked.
+#[derive(Clone, Copy)]
+pub(in crate::cli) enum Unpack<'a> {
+    Temporarily,
+    /// Into `bundles/` of this directory for runs, because the results refer to its files.
+    Below(&'a Path),
+}
+
+impl Reproduction {
+    /// Whether `path` is a run of schism, a crash state or a bundle, as opposed to another tool's history.
+    pub(in crate::cli) fn is_at(path: &Path) -> bool {
+        Bundle::is_archive(path)
+            || Bundle::recorded_in(path).is_some()
+            || SavedState::is_in(path)
+            || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
+    }
+
+    pub(in crate::cli) fn open(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction, Failure> {
+        let opened = if path.is_dir() {
+            Reproduction::open_directory(&results::artifact::complete_copy(path))
+        } else if Bundle::is_archive(path) {
+            Reproduction::open_archive(path, unpack)
+                .with_context(|| format!("failed to unpack {}", path.display()))
+        } else {
+            Reproduction::open_plan(path)
+        };
+        opened.map_err(Failure::usage)
+    }
+
+    fn open_directory(path: &Path) -> Result<Reproduction> {
+        let run = RunDirectory::open(Bundle::recorded_in(path).as_deref().unwrap_or(path))?;
+        let kind = if SavedState::is_in(run.path()) {
+            Kind::CrashState(Some(Box::new(SavedState::read(run.path())?)))
+        } else if results::load_info(&run).is_ok_and(|it| it.tier == NETWORK_MODE) {
+            Kind::CrashState(None)
+        } else if Recording::is_in(run.path()) {
+            Kind::Recording
+        } else {
+            refuse_collection(&run)?;
+            Kind::Plan
+        };
+        // The link `latest` may name another run soon.
+        let path = run.path().canonicalize()?;
+        Ok(Reproduction { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
+    }
+
+    fn open_archive(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction> {
+        let parent = match unpack {
+            Unpack::Temporarily => env::temp_dir(),
+            Unpack::Below(runs) => runs.join("bundles"),
+        };
+        fs::create_dir_all(&parent)
+            .with_context(|| format!("failed to create {}", parent.display()))?;
+        let mut home = TempDir::with_prefix_in("bundle-", parent)?;
+        let root = Bundle::unpack(path, home.path())?;
+        if !Reproduction::is_at(&root) {
+            bail!("it is no bundle of schism");
+        }
+        let opened = Reproduction::open_directory(&root)?;
+        if let Unpack::Below(_) = unpack {
+            home.disable_cleanup(true);
+            print_error(&format!("bundle  {}", root.display()));
+        }
+        Ok(Reproduction { _temporary: Some(home), ..opened })
+    }
+
+    fn open_plan(path: &Path) -> Result<Reproduction> {
+        let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        // The plan of a crash state would crash the server at some other point.
+        if let Some(parent) = path.parent().filter(|it| Reproduction::is_at(it))
+            && let state @ Reproduction { kind: Kind::CrashState(_), .. } =
+                Reproduction::open_directory(parent)?
+            && state.plan_file() == path
+        {
+            return Ok(state);
+        }
+        Ok(Reproduction { kind: Kind::Plan, path, bundle: None, _temporary: None })
+    }
+}
+
+/// Fails for the directory of a search or batch, and names one of its results.
+fn refuse_collection(run: &RunDirectory) -> Result<()> {
+    if Reproduction::is_at(run.path()) || run.history().exists() {
+        return Ok(());
+    }
+    let list = |path: &Path| {
+        let entries = path.read_dir().into_iter().flatten().flatten();
+        itertools::sorted(entries.map(|it| it.path()).filter(|it| it.is_dir()))
+    };
+    let mut below = list(run.path()).chain(list(run.path()).flat_map(|it| list(&it)));
+    let Some(example) = below.find(|it| Reproduction::is_at(it)) else { return Ok(()) };
+    bail!(
+        "{} is no run directory; name a result in it, such as {}",
+        run.path().display(),
+        example.display()
+    )
+}

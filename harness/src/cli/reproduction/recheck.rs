@@ -1,0 +1,113 @@
+//! Derives the findings of a reproduction again, without starting the program under test.
+
+use checker::notes::CrashState;
+use checker::{Budget, Checker, Finding, History, Verdict};
+use crash::SavedCause;
+use results::{Bundle, RunDirectory};
+use workloads::CheckerCommand;
+
+use super::{Kind, Reproduction};
+use crate::cli::{Failure, print_error};
+use crate::plan::Plan;
+use crate::run::judge;
+
+impl Reproduction {
+    /// Returns the saved findings of a crash state of commands, or of a bundle whose history was withheld.
+    pub(in crate::cli) fn findings_without_history(&self) -> Option<Vec<Finding>> {
+        let has_history = self.directory().is_ok_and(|it| it.history().exists());
+        let may_lack_it = matches!(self.kind, Kind::CrashState(_)) || self.is_bundled();
+        (may_lack_it && !has_history && !self.saved_findings().is_empty())
+            .then(|| self.saved_result())
+    }
+
+    /// Checks its `history`. Checker commands are executed only with `run_checkers`.
+    pub(in crate::cli) fn recheck(
+        &self,
+        plan: &Plan,
+        history: &History,
+        run_checkers: bool,
+        budget: &Budget,
+    ) -> Result<Vec<Finding>, Failure> {
+        let is_crash_state = matches!(self.kind, Kind::CrashState(_));
+        // In earlier releases, the history did not say how the recovery went.
+        if is_crash_state && !history.has_note::<CrashState>() {
+            return Ok(self.saved_result());
+        }
+        let _entered = self.enter()?;
+        let saved = (!run_checkers).then(|| self.command_findings(plan, history));
+        let file = self.directory()?.history();
+        let mut findings =
+            judge::check_with_commands(plan, saved.as_deref(), history, &file, budget);
+        if is_crash_state {
+            self.keep_violations(&mut findings);
+        }
+        Ok(findings)
+    }
+
+    /// Returns a checker command whose result is unknown unless it is executed.
+    pub(in crate::cli) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
+        judge::commands(plan).into_iter().next().filter(|_| matches!(self.kind, Kind::Plan))
+    }
+
+    /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
+    pub(in crate::cli) fn keep_violations(&self, findings: &mut Vec<Finding>) {
+        let was_confirmed = findings.iter().any(is_violation);
+        for saved in self.saved_findings().into_iter().filter(is_violation) {
+            if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
+                continue;
+            }
+            match findings.iter_mut().find(|it| is_same_check(it, &saved)) {
+                Some(finding) => finding.clone_from(&saved),
+                // An earlier release may have had another name for the checker.
+                None if was_confirmed => continue,
+                None => findings.push(saved.clone()),
+            }
+            let checker = results::printable::one_line(&saved.checker, 200);
+            print_error(&format!(
+                "note: the saved violation of {checker} is kept, although this check did not find it"
+            ));
+        }
+    }
+
+    /// The commands of a guest or a crash test may have read files that are gone, so their saved findings count.
+    fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
+        let mut saved = match self.kind {
+            Kind::Plan => Vec::new(),
+            Kind::CrashState(_) | Kind::Recording => self.saved_findings(),
+        };
+        let finding_of = |command: &CheckerCommand| {
+            let not_run = command.check(history);
+            let index = saved.iter().position(|it| is_same_check(it, &not_run));
+            index.map_or(not_run, |index| saved.remove(index))
+        };
+        judge::commands(plan).iter().map(finding_of).collect()
+    }
+
+    fn saved_result(&self) -> Vec<Finding> {
+        print_error("note: this is the saved result; `schism replay` tests the program again");
+        self.saved_findings()
+    }
+
+    /// Returns the findings of the original check, if there was one.
+    pub(in crate::cli) fn saved_findings(&self) -> Vec<Finding> {
+        // A plan may lie in its run directory or bundle.
+        let home = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
+        let run = RunDirectory::open(Bundle::recorded_in(home).as_deref().unwrap_or(home));
+        let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
+        let findings = findings.unwrap_or_default();
+        // Only failing states are saved, but `report` of an earlier release overwrote their findings.
+        if matches!(self.kind, Kind::CrashState(_)) && !findings.iter().any(is_violation) {
+            let cause = SavedCause::read(&self.path);
+            return vec![cause.finding(&Some(cause.symptom()))];
+        }
+        findings
+    }
+}
+
+fn is_violation(finding: &Finding) -> bool {
+    finding.verdict == Verdict::Invalid
+}
+
+fn is_same_check(one: &Finding, other: &Finding) -> bool {
+    one.checker == other.checker && one.keyspace == other.keyspace
+}
