@@ -149,6 +149,7 @@ impl Judged<'_> {
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         if let Some(error) = &self.error {
             case.message.clone_from(error);
+            reporter.recorder.call.error.get_or_insert_with(|| error.clone());
         }
         reporter.add(case);
     }

@@ -149,7 +149,12 @@ impl Reporter {
         self.record_ending(&ended);
         let record = self.recorder.record();
         let report = record.report();
-        let code = ended.as_ref().map_or_else(|it| it.code, |_| conclusion_code(report.conclusion));
+        let code = match &ended {
+            // `check` goes on after a file that it cannot read, and has printed the error.
+            Ok(WRONG_USAGE) => WRONG_USAGE,
+            Ok(_) => conclusion_code(report.conclusion),
+            Err(failure) => failure.code,
+        };
         // What the command has printed and written is then not its result.
         let is_overruled = ended.as_ref().is_ok_and(|&own| own != code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
@@ -201,7 +206,7 @@ impl Reporter {
         };
         match verdict {
             Some(verdict) => self.account_for(verdict, message),
-            None => self.recorder.call.error = message,
+            None => self.recorder.call.error = message.or(self.recorder.call.error.take()),
         }
     }
 
