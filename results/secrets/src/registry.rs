@@ -10,6 +10,7 @@ use crate::needle::Needle;
 
 static REGISTRY: LazyLock<RwLock<Arc<Registry>>> = LazyLock::new(|| {
     let mut registry = Registry::default();
+    registry.public_names.extend(std::env::current_dir().map(|it| it.display().to_string()));
     for (name, value) in std::env::vars_os() {
         registry.add_variable(&name.to_string_lossy(), &value.to_string_lossy(), None);
     }
@@ -21,6 +22,8 @@ pub(crate) struct Registry {
     /// The environment, and then each env file.
     pub(crate) variables: Vec<Variable>,
     pub(crate) needles: Vec<Needle>,
+    /// For each byte, the indices of the needles whose matches can begin with it.
+    by_first_byte: Vec<Vec<usize>>,
     public_names: Vec<String>,
 }
 
@@ -71,7 +74,12 @@ impl Registry {
             let is_new = self.needles.iter().all(|it| it.name != name || it.value != value);
             if is_new && value.trim_matches('*').len() >= 3 {
                 let is_trivial = self.is_trivial(value);
-                self.needles.push(Needle { name: name.into(), value: value.into(), is_trivial });
+                let needle = Needle { name: name.into(), value: value.into(), is_trivial };
+                self.by_first_byte.resize(256, Vec::new());
+                for byte in needle.first_bytes() {
+                    self.by_first_byte[usize::from(byte)].push(self.needles.len());
+                }
+                self.needles.push(needle);
             }
         }
     }
@@ -98,11 +106,12 @@ impl Registry {
     /// Returns all occurrences, which may overlap.
     pub(crate) fn matches(&self, text: &[u8]) -> Vec<Match<'_>> {
         let mut matches = Vec::new();
-        for needle in &self.needles {
-            for first in needle.first_bytes() {
-                let starts = text.iter().enumerate().filter(|(_, byte)| **byte == first);
-                let ranges = starts.filter_map(|(start, _)| needle.match_at(text, start));
-                matches.extend(ranges.map(|range| Match { range, name: &needle.name }));
+        for (start, byte) in text.iter().enumerate() {
+            let Some(candidates) = self.by_first_byte.get(usize::from(*byte)) else { break };
+            for needle in candidates.iter().map(|index| &self.needles[*index]) {
+                if let Some(range) = needle.match_at(text, start) {
+                    matches.push(Match { range, name: &needle.name });
+                }
             }
         }
         matches
