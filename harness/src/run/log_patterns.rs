@@ -1,25 +1,26 @@
 //! Searches the nodes' logs for the target's `fail-on-log` patterns. A match is a failed assertion.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
-use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::Event;
-use checker::notes::{Assertions, RunNote as _};
-use regex_lite::Regex;
+use checker::notes::{Assertions, Limits, RunNote as _};
+use indexmap::IndexSet;
+use logs::{Example, Matches, Search};
 use results::RunDirectory;
 
 use crate::cluster::Cluster;
 use crate::plan::targets::fatal_patterns;
 
-/// Records a note for each node that has patterns, with the first match of each.
+const LINES_PER_PATTERN_MAX: usize = 50;
+
+/// Records a note for each node that has patterns. Each different line is a failure, so that a known one hides no other.
 pub(crate) fn search_logs(
     cluster: &Cluster,
     run: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,
 ) -> Result<()> {
+    let mut shapes = BTreeMap::new();
     for (node, state) in cluster
         .nodes()
         .iter()
@@ -28,27 +29,44 @@ pub(crate) fn search_logs(
     {
         let patterns = fatal_patterns(&state.launch.fail_on_log)?;
         let log = run.node(node).join("node.log");
-        let failed = match first_matches(&log, &patterns) {
-            // A spare node may never have run.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            result => result.with_context(|| format!("failed to read {}", log.display()))?,
-        };
-        let passed = (patterns.len() - failed.len()) as u64;
-        record(Assertions { node: node.clone(), passed, failed }.to_event(0))?;
+        let search = Search::run(&log, &patterns, LINES_PER_PATTERN_MAX)
+            .with_context(|| format!("failed to read {}", log.display()))?;
+        // A spare node may never have run.
+        let Some(search) = search else { continue };
+        if let Some(limitation) = search.limitation() {
+            let not_checked = vec![format!("`fail-on-log` on {node} for {limitation}")];
+            record(Limits { not_checked, ..Limits::default() }.to_event(0))?;
+        }
+        let mut note = Assertions { node: node.clone(), ..Assertions::default() };
+        for (pattern, matches) in state.launch.fail_on_log.iter().zip(search.matches) {
+            note.passed += u64::from(matches.count == 0);
+            note.failed.extend(failures(pattern, matches, shapes.entry(pattern).or_default()));
+        }
+        record(note.to_event(0))?;
     }
     Ok(())
 }
 
-fn first_matches(log: &Path, patterns: &[Regex]) -> io::Result<BTreeMap<String, String>> {
-    let mut matches = BTreeMap::new();
-    for (line, number) in BufReader::new(File::open(log)?).split(b'\n').zip(1_u64..) {
-        let line = line?;
-        let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(&line));
-        for pattern in patterns.iter().filter(|it| it.is_match(&line)) {
-            matches.entry(pattern.to_string()).or_insert_with(|| {
-                format!("line {number} of node.log matches `fail-on-log`: {line:.400}")
-            });
-        }
+/// Returns the name and the description of each failure. The checker merges equal names, so a name is numbered by the
+/// `shapes` of lines on all nodes.
+fn failures(
+    pattern: &str,
+    matches: Matches,
+    shapes: &mut IndexSet<String>,
+) -> Vec<(String, String)> {
+    let mut failures = Vec::new();
+    for Example { number, quote, shape } in matches.examples {
+        let name = match shapes.insert_full(shape) {
+            (0, _) => pattern.to_owned(),
+            (index, _) => format!("{pattern} ({})", index + 1),
+        };
+        failures.push((name, format!("line {number} of node.log matches `fail-on-log`: {quote}")));
     }
-    Ok(matches)
+    if matches.is_truncated {
+        let text = format!(
+            "more than {LINES_PER_PATTERN_MAX} different lines of node.log match `fail-on-log`"
+        );
+        failures.push((format!("{pattern} (more)"), text));
+    }
+    failures
 }

@@ -15,5 +15,5 @@ mod watcher;
 pub use excerpt::{head, last_line, tail, tail_of};
 pub use forward::Forwarder;
 pub use reader::{LINE_BYTES_MAX, Line, LogReader};
-pub use search::{Matches, Search};
+pub use search::{Example, Matches, Search};
 pub use watcher::Watcher;

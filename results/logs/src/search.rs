@@ -1,6 +1,5 @@
 //! Searches a whole log for several patterns in one pass.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
@@ -22,11 +21,21 @@ pub struct Search {
 pub struct Matches {
     /// Their number.
     pub count: u64,
-    /// The number and the text of the first lines that differ in more than times, ids and counts.
-    pub examples: Vec<(u64, String)>,
+    /// The first lines that differ in more than times, ids and counts.
+    pub examples: Vec<Example>,
     /// Whether there are more such lines.
     pub is_truncated: bool,
-    shapes: BTreeSet<String>,
+}
+
+/// A line that matches.
+#[derive(Clone, Debug)]
+pub struct Example {
+    /// Its number in the log.
+    pub number: u64,
+    /// Its text around the match, without secrets.
+    pub quote: String,
+    /// Its words without those that have a digit.
+    pub shape: String,
 }
 
 impl Search {
@@ -71,9 +80,10 @@ impl Search {
 impl Matches {
     fn add_example(&mut self, number: u64, quote: String, examples_max: usize) {
         let words = quote.split(|it: char| !it.is_alphanumeric());
-        if self.shapes.insert(words.filter(|it| !it.contains(char::is_numeric)).collect()) {
+        let shape: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
+        if self.examples.iter().all(|it| it.shape != shape) {
             self.is_truncated = self.examples.len() == examples_max;
-            self.examples.extend((!self.is_truncated).then_some((number, quote)));
+            self.examples.extend((!self.is_truncated).then_some(Example { number, quote, shape }));
         }
     }
 }
@@ -89,7 +99,8 @@ mod tests {
         let patterns = [Regex::new("^E").unwrap()];
         let search =
             |most| Search::run(log.path(), &patterns, most).unwrap().unwrap().matches.remove(0);
-        assert_eq!(search(2).examples, [(1, "E slow 1".into()), (4, "E corrupt".into())]);
+        let examples = search(2).examples.into_iter().map(|it| (it.number, it.quote));
+        assert_eq!(examples.collect::<Vec<_>>(), [(1, "E slow 1".into()), (4, "E corrupt".into())]);
         assert!(search(1).is_truncated && !search(2).is_truncated);
         assert_eq!(search(0).count, 3);
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use checker::History;
+use checker::notes::{Limits, RunNote as _};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
@@ -53,6 +54,8 @@ impl Server {
         self.kill().await?;
         (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
         facts.after_restart = self.verify(&Steps::All).await?;
+        let limits = self.session.events.iter().filter_map(Limits::from_event);
+        facts.not_checked.extend(limits.flat_map(|it| it.not_checked));
         self.require_update(setup, &mut facts)?;
         self.require_data_on_disk(&mut facts)?;
         self.session.disconnect();

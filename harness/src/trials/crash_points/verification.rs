@@ -171,8 +171,8 @@ impl Server {
     }
 
     fn log_tail(&self) -> String {
-        let log = std::fs::read(self.log()).unwrap_or_default();
-        String::from_utf8_lossy(&log).lines().tail(LOG_LINES).map(|it| one_line(it, 400)).join("\n")
+        let log = logs::tail(&self.log(), 1 << 20).unwrap_or_default();
+        log.lines().tail(LOG_LINES).map(|it| one_line(it, 400)).join("\n")
     }
 
     /// Records the matches of `fail-on-log` and the server's own assertions.
