@@ -9,7 +9,7 @@ use askama::Template;
 use checker::{Finding, Verdict};
 use results::known::{CauseSuggestion, KnownFailure, KnownOutcome};
 use results::printable::{for_log, one_line};
-use results::{Style, write_atomically};
+use results::{Style, write_report};
 use sandbox::disk::recording::Model;
 use serde::Serialize;
 
@@ -327,12 +327,12 @@ impl Report {
         self.verdict = Some(self.verdict());
         self.known = self.known();
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
-        write_atomically(&directory.join("junit.xml"), junit.as_bytes())?;
-        write_atomically(
+        write_report(&directory.join("junit.xml"), junit.as_bytes())?;
+        write_report(
             &directory.join("crash-points.json"),
             serde_json::to_string_pretty(self)?.as_bytes(),
         )?;
-        Ok(write_atomically(
+        Ok(write_report(
             &directory.join("report.html"),
             for_log(&self.render()?, false).as_bytes(),
         )?)

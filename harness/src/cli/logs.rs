@@ -68,7 +68,8 @@ fn time(text: &str) -> Result<i64, String> {
 }
 
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
-    let run = RunDirectory::open(&arguments.run).map_err(Failure::usage)?;
+    let run = RunDirectory::open(&results::artifact::complete_copy(&arguments.run))
+        .map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
     let history = match read_history(&run.history()) {
         Err(error) if run.events().exists() => {

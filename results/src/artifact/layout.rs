@@ -42,7 +42,10 @@ pub(super) fn is_evidence(path: &Path) -> bool {
 pub(super) fn is_run(directory: &Path) -> bool {
     let has = |name: &str| directory.join(name).exists();
     let nodes = entries(&directory.join("nodes")).unwrap_or_default();
-    has("crash-state.json")
+    // A search that was killed leaves its recordings there.
+    let is_scratch = matches!(components(directory)[..], [.., "crash-points", name] if name.starts_with("scratch"));
+    is_scratch
+        || has("crash-state.json")
         || has(super::inventory::FILE)
         || has("plan.yaml") && (has("output.log") || has("events.jsonl") || has("recording"))
         || nodes.iter().any(|it| it.join("node.log").exists())

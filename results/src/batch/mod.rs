@@ -31,7 +31,7 @@ pub use status::Status;
 pub use totals::Totals;
 
 use crate::report::render::RenderError;
-use crate::run::directory::write_atomically;
+use crate::run::directory::write_report;
 use crate::run::exercised::Exercised;
 use crate::text::plain::shorten;
 use crate::text::quantity::{count, counted};
@@ -100,8 +100,8 @@ impl Report {
 
     /// Writes the JUnit file and the Markdown summary to `directory`, and replaces existing ones.
     pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
-        write_atomically(&directory.join(Report::JUNIT), self.junit()?.as_bytes())?;
-        Ok(write_atomically(&directory.join(Report::MARKDOWN), self.markdown().as_bytes())?)
+        write_report(&directory.join(Report::JUNIT), self.junit()?.as_bytes())?;
+        Ok(write_report(&directory.join(Report::MARKDOWN), self.markdown().as_bytes())?)
     }
 
     /// Returns the numbers of runs of all suites.

@@ -216,7 +216,7 @@ impl<'h> RunEvents<'h> {
             .filter_map(move |it| it.lines(window, SAMPLE_BYTES / self.logs.len() as u64))
             .flatten()
             .filter(|it| !it.text.trim().is_empty())
-            .map(|it| Event { text: shorten(&it.text, SAMPLE_LINE_CHARS), ..it })
+            .map(|it| Event { text: shorten(&secrets::mask(&it.text), SAMPLE_LINE_CHARS), ..it })
     }
 
     /// Whether lines of this shape are rare in the run, and were not written while the cluster started.
