@@ -2,6 +2,7 @@
 
 mod life_cycle;
 mod plans;
+mod secrets;
 mod workloads;
 
 use std::os::unix::process::CommandExt;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{cause, search};
 use crate::require;
-use crate::workspace::{Workspace, assert_has, project};
+use crate::workspace::{Workspace, assert_has, expect, project};
 
 const APPEND: &str = "for n in 1 2; do echo $n >> log; sync log; echo $n; done";
 const HAS_ALL: &str = "while read n; do grep -qax $n log; done";
@@ -279,4 +279,21 @@ fn the_examples_accuse_git_and_clear_sqlite_only_with_extra() {
         search(&here, "sqlite.yaml --depth 1", code)
     });
     cause(&full, "lost `remove db-journal`");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_crash_state_with_a_secret_is_withheld_whole_and_still_replays() {
+    require::namespaces();
+    require::fuse();
+    let here = prepare(json!({
+        "setup": "echo $TOKEN > key; : > log",
+        "workload": APPEND.replace("sync log; ", ""),
+        "check": format!("cat key >&2; {HAS_ALL}"),
+    }));
+    let mut search = here.command("crash-points test.yaml --depth 1 --results results");
+    assert!(!expect(search.env("TOKEN", "madeup-1"), 1).both().contains("madeup"));
+    expect(here.program("grep").args(["-rl", "madeup", "results"]), 1);
+    here.schism("replay results/crash-points/cause-1", 1);
+    assert_has(&here.schism("bundle results/crash-points/cause-1", 254).err, "--include-secrets");
 }

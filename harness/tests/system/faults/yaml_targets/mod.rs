@@ -8,11 +8,13 @@ mod crash_points;
 mod data_directories;
 mod debugging;
 pub(crate) mod images;
+mod logs;
 mod members;
 mod ready_made;
 mod restarts;
 mod roles;
 mod scenarios;
+mod secrets;
 mod selectors;
 mod shrinking;
 
