@@ -5,6 +5,7 @@ mod commands;
 mod corrupt_values;
 mod crashes;
 mod faults;
+mod notes;
 mod quiescence;
 mod reaping;
 mod recovery;
