@@ -4,100 +4,13 @@
 //! `tests/histories/<judgement>/<fact>.<verdict>.<format>`; the README there explains the folders.
 //! The certificate of each history must prove the same verdict.
 
-use std::fs::File;
-use std::io::BufReader;
-use std::path::{Path, PathBuf};
-
 use checker::certificate::{Certificate, verify};
-use checker::model::{FailedCas, ModelName};
 use checker::{
-    Causal, Checker, Eventual, Finding, Function, History, Keyspace, Linearizability, Operation,
-    Options, Outcome, Promise, Sequential, SessionPromise, Sessions, SetFull, Terms, Value,
-    check_all, for_history, write_subhistory,
+    Function, History, Operation, Options, Outcome, Promise, SessionPromise, Terms,
+    write_subhistory,
 };
 
-/// A recorded history.
-struct Recorded {
-    folder: String,
-    name: String,
-    verdict: String,
-    history: History,
-}
-
-fn recorded() -> Vec<Recorded> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");
-    let mut files: Vec<PathBuf> = Vec::new();
-    for folder in std::fs::read_dir(root).unwrap().map(|entry| entry.unwrap().path()) {
-        if folder.is_dir() {
-            files.extend(std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()));
-        }
-    }
-    files.sort();
-    files.iter().map(|path| load(path)).collect()
-}
-
-fn load(path: &Path) -> Recorded {
-    let name = path.file_name().unwrap().to_str().unwrap();
-    let words: Vec<&str> = name.split('.').collect();
-    let [fact, verdict, _] = words[..] else { panic!("<fact>.<verdict>.<format>, not {name}") };
-    let options = Options { name: Some(name), ..Options::default() };
-    let file = BufReader::new(File::open(path).unwrap());
-    let history = History::read(file, &options).unwrap_or_else(|error| panic!("{name}: {error}"));
-    let folder = path.parent().unwrap().file_name().unwrap().to_str().unwrap().to_owned();
-    let history =
-        if folder == "initial-zero" { history.starting_with(&Value::Int(0)) } else { history };
-    Recorded { folder, name: fact.to_owned(), verdict: verdict.to_owned(), history }
-}
-
-/// Returns the linearizability checker for the histories in this folder.
-fn linearizability(folder: &str) -> Option<Linearizability> {
-    let of = |model| Some(Linearizability::of(model, Keyspace::all()));
-    match folder {
-        "register" | "initial-zero" => of(ModelName::Register),
-        "register-observed" => {
-            of(ModelName::Register).map(|it| it.where_failed_cas(FailedCas::ObservedDifference))
-        }
-        "kv" => of(ModelName::KeyValue),
-        "set" => of(ModelName::Set),
-        "counter" => of(ModelName::GrowOnlyCounter),
-        "pn-counter" => of(ModelName::Counter),
-        "queue" => of(ModelName::FifoQueue),
-        "unordered-queue" => of(ModelName::UnorderedQueue),
-        "unique-ids" => of(ModelName::UniqueIds),
-        "lock" => of(ModelName::Mutex),
-        "lock-of-holders" => of(ModelName::Lock),
-        "guessed" => Some(Linearizability::guessed(Keyspace::all())),
-        _ => None,
-    }
-}
-
-/// The options that `schism check` uses by default: even the initial values of registers are
-/// unknown.
-fn unasked() -> Terms {
-    Terms { is_initial_unknown: true, ..Terms::default() }
-}
-
-fn judge(recorded: &Recorded) -> Finding {
-    let all = Keyspace::all;
-    if recorded.folder == "check" {
-        let panel = for_history(&recorded.history, &unasked());
-        let findings = check_all(&recorded.history, &panel).into_iter();
-        return findings.max_by_key(|finding| finding.verdict).expect("`Activity` always runs");
-    }
-    let judge: Box<dyn Checker> = match recorded.folder.as_str() {
-        "set-full" => Box::new(SetFull::new(all())),
-        "set-of-inserts" => Box::new(SetFull::new(all()).of_inserts()),
-        "eventual" => Box::new(Eventual::new(all())),
-        "sessions" => Box::new(Sessions::new(all())),
-        "causal" => Box::new(Causal::new(all())),
-        "sequential" => Box::new(Sequential::new(all()).of_each_key()),
-        "live" | "bank" | "constant-sum" => {
-            recorded.folder.parse::<Promise>().unwrap().checker(&Terms::default())
-        }
-        folder => Box::new(linearizability(folder).expect("a folder is a judgement")),
-    };
-    judge.check(&recorded.history)
-}
+use crate::labelled::{Recorded, judge, linearizability, recorded};
 
 #[test]
 fn every_history_of_the_corpus_is_judged_as_its_name_says() {
@@ -133,19 +46,17 @@ fn what_is_not_judged_is_said_by_name_with_what_would_help() {
 }
 
 #[test]
-fn what_is_broken_has_a_name_a_witness_and_a_reason() {
-    for recorded in recorded().iter().filter(|recorded| recorded.verdict == "invalid") {
-        let finding = judge(recorded);
-        let place = format!("{}/{}", recorded.folder, recorded.name);
-        let anomaly = finding.anomalies.first().unwrap_or_else(|| panic!("{place}: none named"));
-        assert!(!anomaly.name.is_empty() && anomaly.because.len() > 40, "{place}: {anomaly:#?}");
-        assert!(!anomaly.witness.is_empty(), "{place}: {anomaly:#?}");
-        // In the folder `sessions`, the file name begins with the broken guarantee.
-        let told = recorded.name.replace('-', " ");
-        let promise = SessionPromise::ALL.map(|it| it.to_string());
-        let promise = promise.iter().find(|promise| told.starts_with(promise.as_str()));
-        if let Some(promise) = promise.filter(|_| recorded.folder == "sessions") {
-            assert!(anomaly.name.contains(promise.as_str()), "{place}: {anomaly:#?}");
+fn a_session_anomaly_has_the_guarantee_that_its_file_name_begins_with() {
+    for recorded in
+        recorded().iter().filter(|it| it.folder == "sessions" && it.verdict == "invalid")
+    {
+        let fact = recorded.name.replace('-', " ");
+        let anomaly = &judge(recorded).anomalies[0];
+        for guarantee in SessionPromise::ALL.map(|it| it.to_string()) {
+            assert!(
+                !fact.starts_with(&guarantee) || anomaly.name.contains(&guarantee),
+                "{fact}: {anomaly:#?}"
+            );
         }
     }
 }

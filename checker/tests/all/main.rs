@@ -21,6 +21,8 @@ mod judging;
 #[cfg(test)]
 mod keeping;
 #[cfg(test)]
+mod labelled;
+#[cfg(test)]
 mod models;
 #[cfg(test)]
 mod objects;

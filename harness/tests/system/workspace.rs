@@ -135,6 +135,19 @@ phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
         self.schism(&format!("run suite.yaml {options}"), code).both()
     }
 
+    /// Sets the known failures of the test in `file` to those that `output` suggests, as required entries.
+    #[track_caller]
+    pub(crate) fn list_suggested_failures(&self, file: &str, output: &str) {
+        let (_, rest) =
+            output.split_once("known-failures:\n").unwrap_or_else(|| panic!("{output}"));
+        let entries: String =
+            rest.split_inclusive('\n').take_while(|it| it.starts_with(' ')).collect();
+        let entries = entries.replace("reason: ''", "reason: bug <7>\n    required: true");
+        let mut test: Value = serde_yaml::from_str(&self.read(file)).unwrap();
+        test["known-failures"] = serde_yaml::from_str(&entries).unwrap();
+        self.write(file, &test.to_string());
+    }
+
     /// Returns the history of the latest run of the suite with this `name`.
     #[track_caller]
     pub(crate) fn history(&self, name: &str) -> History {

@@ -4,9 +4,9 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-/// An exit status, which is constant and captured; a directory; a word with a digit, or a list of such words.
+/// An exit status, which is constant and captured; a masked secret; a directory; a word with a digit, or a list of such words.
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"((?:status:?|code|signal:?) \d+)|\B/\S+/|\w*\d\w*(?:[-.:, ]+\w*\d\w*)*")
+    Regex::new(r"((?:status:?|code|signal:?) \d+)|\*{3,}|\B/\S+/|\w*\d\w*(?:[-.:, ]+\w*\d\w*)*")
         .expect("the pattern is constant")
 });
 static FATAL: LazyLock<Regex> = LazyLock::new(|| {
@@ -15,7 +15,11 @@ static FATAL: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Splits `message` at its times, numbers, node names and directories. Of a crashed node's output, only the
 /// fatal line remains, or else the last.
-pub(crate) fn constant_parts(message: &str) -> Vec<&str> {
+pub(crate) fn constant_parts(message: &str) -> Vec<String> {
+parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
+}
+
+fn parts(message: &str) -> Vec<&str> {
     let Some((exit, output)) = message.split_once(". Its last output was: ") else {
         return split(message);
     };

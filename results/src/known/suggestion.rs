@@ -91,6 +91,6 @@ fn quote(text: &str) -> String {
 /// Returns a regular expression for `message` and its recurrences.
 fn pattern(message: &str) -> String {
     let flags = if message.contains('\n') { "(?s)" } else { "" };
-    let parts = constant_parts(message).into_iter().map(regex_lite::escape).join(".*");
+    let parts = constant_parts(message).iter().map(|it| regex_lite::escape(it)).join(".*");
     format!("{flags}{parts}")
 }

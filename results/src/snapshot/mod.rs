@@ -103,7 +103,7 @@ impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.lines
             .iter()
-            .try_for_each(|line| writeln!(f, "{}", one_line(line.trim_end(), usize::MAX)))
+            .try_for_each(|line| writeln!(f, "{}", one_line(&secrets::mask(line.trim_end()), usize::MAX)))
     }
 }
 

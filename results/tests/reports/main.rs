@@ -7,7 +7,16 @@ mod events;
 #[cfg(test)]
 mod exercised;
 #[cfg(test)]
+mod known;
+#[cfg(test)]
+#[path = "../../../checker/tests/all/labelled.rs"]
+mod labelled;
+#[cfg(test)]
 mod sample;
+#[cfg(test)]
+mod script;
+#[cfg(test)]
+mod snapshot;
 #[cfg(test)]
 mod sweeps;
 #[cfg(test)]

@@ -11,7 +11,7 @@ const HAS_ALL: &str = "while read n; do grep -qax $n log; done";
 const REPLACE: &str = "seq 1 > new; sync new; mv new log; sync .";
 
 /// Writes a test whose scripts run in the data directory.
-fn prepare(mut test: Value) -> Workspace {
+pub(super) fn prepare(mut test: Value) -> Workspace {
     for key in ["setup", "workload", "check", "write"] {
         if let Some(script) = test[key].as_str() {
             test[key] = json!(format!("cd \"$DATA\"; {script}"));

@@ -1,6 +1,7 @@
 //! Tests `schism crash-points` on recordings. Each mistake comes with the correct version of its program.
 
 mod commands;
+mod known;
 mod servers;
 
 use serde_json::Value;

@@ -27,7 +27,7 @@ fn prepare(start: &str, workload: &Value, fault: &Value) -> Workspace {
     here
 }
 
-fn log_server(habit: &str, fault: &str) -> Workspace {
+pub(super) fn log_server(habit: &str, fault: &str) -> Workspace {
     let (workload, fault) = (
         json!({"set": {"keys": 1, "read-ratio": 0.2}}),
         json!({fault: {"at": "0s", "lasting": "100ms"}}),
