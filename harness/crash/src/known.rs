@@ -2,7 +2,7 @@
 //!
 //! Each state is matched by its own cause and result before it is grouped, so a known cause absorbs no other bug.
 
-use checker::Verdict;
+use checker::{Anomaly, Finding, Verdict};
 use itertools::Itertools as _;
 use results::known::{KnownFailure, KnownOutcome, SUGGESTION_HEADING};
 
@@ -57,7 +57,7 @@ impl Cause {
 impl Report {
     /// Returns the verdict so far on everything but the known failures.
     pub fn conclusion(&self) -> Verdict {
-        if self.causes.iter().any(|it| it.status == Status::Violation) {
+        if self.violations().next().is_some() {
             Verdict::Invalid
         } else if self.unknown.is_empty() && self.states.checked > 0 {
             Verdict::Valid
@@ -77,14 +77,41 @@ impl Report {
         )
     }
 
+    /// Returns the conclusion as a finding, with an anomaly for each cause that is not listed.
+    pub fn unlisted(&self) -> Finding {
+        let anomaly = |cause: &Cause| Anomaly {
+            name: cause.heading(),
+            key: None,
+            witness: Vec::new(),
+            because: cause.symptom.clone(),
+            cycle: Vec::new(),
+        };
+        Finding {
+            checker: "crash-points".to_owned(),
+            keyspace: None,
+            verdict: self.conclusion(),
+            summary: String::new(),
+            anomalies: self.violations().map(anomaly).collect(),
+            levels: Vec::new(),
+        }
+    }
+
+    /// Whether states are undecided, or were skipped after a violation.
+    pub fn is_incomplete(&self) -> bool {
+        self.has_given_up || !self.unknown.is_empty()
+    }
+
+    fn violations(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.iter().filter(|it| it.status == Status::Violation)
+    }
+
     pub(crate) fn known_lines(&self) -> Vec<String> {
         self.known().map(|it| it.lines()).unwrap_or_default()
     }
 
     /// Returns the entries that would list the violations, if there are any.
     pub fn suggestion(&self) -> Option<String> {
-        let violations = self.causes.iter().filter(|it| it.status == Status::Violation);
-        let entries = violations.map(|it| it.suggestion.entry()).unique().join("");
+        let entries = self.violations().map(|it| it.suggestion.entry()).unique().join("");
         (!entries.is_empty()).then(|| format!("{SUGGESTION_HEADING}{entries}"))
     }
 }

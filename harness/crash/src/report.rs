@@ -31,6 +31,9 @@ pub struct Report {
     /// What the search is doing, for its status line.
     #[serde(skip)]
     pub(crate) phase: String,
+    /// Whether required states were skipped, because there is a violation anyway.
+    #[serde(skip)]
+    pub(crate) has_given_up: bool,
     pub(crate) duration_ms: u64,
     pub(crate) points: Count,
     /// The systematic states, including duplicates.

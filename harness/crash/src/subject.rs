@@ -147,7 +147,7 @@ impl Symptom {
         let is_constant = |word: &&str| {
             !word.contains(char::is_numeric) && !word.chars().all(|it| it.is_ascii_hexdigit())
         };
-        let first = self.summary.split("; also ").next().unwrap_or_default();
+        let first = self.summary.split(Symptom::SEPARATOR).next().unwrap_or_default();
         first.split(|it: char| !it.is_alphanumeric()).filter(is_constant).dedup().take(24).join(" ")
     }
 }

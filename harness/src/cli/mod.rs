@@ -54,6 +54,7 @@ mod search;
 mod selftest;
 mod serve;
 mod shrink;
+mod snapshot;
 mod store;
 mod sweep;
 mod targets;

@@ -15,6 +15,7 @@ use super::recording::{self, ExactArguments};
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
+use super::snapshot::{Origin, SnapshotOptions};
 use super::{Failure, exit_code, ground, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
@@ -61,13 +62,19 @@ pub(crate) struct ReplayArguments {
     pub(super) exact: ExactArguments,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
 }
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    arguments.result.report("replay", |reporter| {
-        Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?
-            .replay(arguments, reporter)
-    })
+    let origin = if arguments.exact.exact { Origin::Recorded } else { Origin::Live };
+    arguments.result.report(
+        "replay",
+        arguments.snapshot.after(origin, |reporter| {
+            Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?
+                .replay(arguments, reporter)
+        }),
+    )
 }
 
 /// Runs the plan of `reproduction` again.
@@ -147,6 +154,7 @@ fn replay_many(
         }
         Ok(())
     });
+    reporter.collect(&[], None, result.is_err());
     if !outcomes.is_empty() {
         if result.is_err() {
             say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;

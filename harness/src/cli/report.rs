@@ -10,6 +10,7 @@ use results::printable::one_line;
 use super::check::{JudgeArguments, render};
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
+use super::snapshot::{Origin, SnapshotOptions};
 use super::{Failure, default_runs, exit_code, say, style};
 use crate::run::judge;
 
@@ -26,20 +27,25 @@ pub(crate) struct ReportArguments {
     judge: JudgeArguments,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    arguments.result.report("report", |reporter| {
-        let reproduction =
-            Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
-        // The new reports must mask what the old ones did.
-        reproduction.screen()?;
-        let verdict = match reproduction.findings_without_history() {
-            Some(findings) => report_findings(&reproduction, &findings, reporter),
-            None => report_history(&reproduction, arguments, reporter),
-        };
-        verdict.map(exit_code)
-    })
+    arguments.result.report(
+        "report",
+        arguments.snapshot.after(Origin::Recorded, |reporter| {
+            let reproduction =
+                Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
+            // The new reports must mask what the old ones did.
+            reproduction.screen()?;
+            let verdict = match reproduction.findings_without_history() {
+                Some(findings) => report_findings(&reproduction, &findings, reporter),
+                None => report_history(&reproduction, arguments, reporter),
+            };
+            verdict.map(exit_code)
+        }),
+    )
 }
 
 fn report_history(

@@ -19,6 +19,7 @@ use super::input::seed;
 use super::invocation::{command_name, runs_option};
 use super::result::{Reporter, ResultOptions};
 use super::run_options::RunOptions;
+use super::snapshot::{Origin, SnapshotOptions};
 use super::withhold::SealOnDrop;
 use super::{
     Failure, exit_code, faults, github, ground, print_error, recording, say,
@@ -41,6 +42,8 @@ pub(crate) struct RunArguments {
     batch: BatchArguments,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
 }
 
 /// Arguments of `schism demo`
@@ -66,9 +69,22 @@ pub(crate) struct DemoArguments {
 }
 
 /// Runs a suite or a batch.
-pub(crate) fn run(RunArguments { options, batch, result }: &RunArguments) -> Result<u8, Failure> {
+pub(crate) fn run(
+    RunArguments { options, batch, result, snapshot }: &RunArguments,
+) -> Result<u8, Failure> {
     let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
     match &options.suites[..] {
+        suites if snapshot.is_given() => result.report(
+            "run",
+            snapshot.after(Origin::Live, |reporter| match suites {
+                [source] if *batch == BatchArguments::default() && !options.plan_only => {
+                    run_one(source, options, reporter)
+                }
+                _ => Err(Failure::usage(anyhow::anyhow!(
+                    "--snapshot needs one run of one suite; for a batch, list `known-failures`"
+                ))),
+            }),
+        ),
         [source] if is_single && options.plan_only => {
             print_plan(source, options).inspect_err(github::publish_failure)
         }

@@ -109,8 +109,10 @@ impl Run {
 
     /// Applies the suite's known failures to an [explained](Run::explain) run: only what they do not list fails it.
     pub fn apply_known_failures(&mut self, summary: &Summary, findings: &[Finding]) {
-        let Some(known) = &summary.known else { return };
-        if self.status == Status::Invalid && known.occurred().next().is_some() {
+        if let Some(known) = &summary.known
+            && self.status == Status::Invalid
+            && known.occurred().next().is_some()
+        {
             self.status = known.conclusion.into();
             self.describe(&known.unlisted(findings), &summary.faults);
             if summary.run.interrupted && self.status != Status::Invalid {
@@ -118,7 +120,9 @@ impl Run {
                 self.message = "The run was interrupted after only known failures.".into();
             }
         }
-        self.set_known(Some(known));
+        self.set_known(summary.known.as_ref());
+        let entries = crate::known::suggest(&summary.unlisted(findings));
+        self.details.extend(entries.map(|it| format!("\n\n{}", it.trim_end())));
     }
 
     /// Records the known failures. A valid run in which one occurred becomes [`Status::Known`].

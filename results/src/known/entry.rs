@@ -165,8 +165,9 @@ impl KnownFailure {
     /// Whether `text` has one of its messages, or it has none.
     pub fn matches_message(&self, text: &str) -> bool {
         // Users, and the command that started a run, see only the masked text.
-let text = secrets::mask(text);
-self.message.is_empty() || self.message.iter().any(|it| Regex::new(it).is_ok_and(|it| it.is_match(&text)))
+        let text = secrets::mask(text);
+        self.message.is_empty()
+            || self.message.iter().any(|it| Regex::new(it).is_ok_and(|it| it.is_match(&text)))
     }
 
     pub(super) fn allows_unknown(&self, finding: &Finding) -> bool {

@@ -16,7 +16,7 @@ static FATAL: LazyLock<Regex> = LazyLock::new(|| {
 /// Splits `message` at its times, numbers, node names and directories. Of a crashed node's output, only the
 /// fatal line remains, or else the last.
 pub(crate) fn constant_parts(message: &str) -> Vec<String> {
-parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
+    parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
 }
 
 fn parts(message: &str) -> Vec<&str> {

@@ -10,7 +10,7 @@
 mod entry;
 pub(crate) mod message;
 pub(crate) mod names;
-mod outcome;
+pub(crate) mod outcome;
 mod recheck;
 mod suggestion;
 

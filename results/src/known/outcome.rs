@@ -153,7 +153,7 @@ fn count_matches(entry: &KnownFailure, finding: &Finding) -> usize {
 /// Returns an unknown finding if `finding` is unknown, or has undecided keys beside its invalid ones.
 ///
 /// Only the summary records such keys, because the fields of a finding are a stable interface.
-pub(super) fn undecided_part(finding: &Finding) -> Option<Finding> {
+pub(crate) fn undecided_part(finding: &Finding) -> Option<Finding> {
     let is_undecided = match finding.verdict {
         Verdict::Valid => false,
         Verdict::Unknown => true,

@@ -1,6 +1,6 @@
 //! Writes one anomaly: its operations in the order of their events, and the edges of its cycle.
 
-use checker::{Anomaly, Dependency, Finding, Operation, Outcome};
+use checker::{Anomaly, Dependency, Finding, Operation, Outcome, Value};
 use itertools::Itertools as _;
 
 use super::layout::{Datatype, Layout};
@@ -78,7 +78,10 @@ impl Writer {
         }
         let is_query =
             matches!(operation.f.name(), "read" | "read-replica" | "read-at" | "dequeue");
-        let is_echo = |reply| reply == argument && reply_layout != Layout::Literal;
+        // A total, an offset or a revision may equal the argument by chance.
+        let is_echo = |reply: &Value| {
+            reply == argument && (reply_layout != Layout::Literal || reply.number().is_none())
+        };
         words.push("->".to_owned());
         words.push(match &operation.outcome {
             Outcome::Fail => "fail".to_owned(),

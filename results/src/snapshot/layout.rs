@@ -48,6 +48,7 @@ pub(super) enum Datatype {
     Literal,
     Revisions,
     Lists,
+    Transactions,
     Other,
 }
 
@@ -76,6 +77,7 @@ impl Datatype {
                 Datatype::Literal
             }
             "watch" => Datatype::Revisions,
+            _ if !finding.levels.is_empty() => Datatype::Transactions,
             _ if is_list => Datatype::Lists,
             _ => Datatype::Other,
         }
@@ -91,6 +93,7 @@ impl Datatype {
             (Datatype::Revisions, "write" | "delete") | (_, "acquire" | "renew" | "release") => {
                 [FIELDS, Literal]
             }
+            (Datatype::Transactions, _) if is_nested => [Layout::STEPS; 2],
             (_, "txn") => [Layout::STEPS; 2],
             (_, "send" | "poll") if is_nested => [Layout::STEPS; 2],
             (_, "send") => [Opaque, Literal],

@@ -24,6 +24,7 @@ use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 
 use crate::known::KnownOutcome;
+use crate::known::outcome::undecided_part;
 use crate::printable::one_line;
 use crate::report::normalized::{is_passed_self_check, qualified_name};
 
@@ -45,7 +46,11 @@ impl Snapshot {
             checkers.entry(qualified_name(finding)).or_default().push(finding);
         }
         for (name, findings) in checkers {
-            lines.push(format!("{name}: {}", worst(findings.iter().copied())));
+            let verdict = worst(findings.iter().copied());
+            let is_partial = verdict == Verdict::Invalid
+                && findings.iter().any(|it| undecided_part(it).is_some());
+            let remark = if is_partial { ", and partly unknown" } else { "" };
+            lines.push(format!("{}: {verdict}{remark}", name.trim_start_matches('/')));
             let anomalies = findings.iter().flat_map(|finding| {
                 finding.anomalies.iter().map(|it| counterexample::lines(finding, it))
             });
@@ -101,9 +106,9 @@ impl Snapshot {
 
 impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.lines
-            .iter()
-            .try_for_each(|line| writeln!(f, "{}", one_line(&secrets::mask(line.trim_end()), usize::MAX)))
+        self.lines.iter().try_for_each(|line| {
+            writeln!(f, "{}", one_line(&secrets::mask(line.trim_end()), usize::MAX))
+        })
     }
 }
 
@@ -115,6 +120,7 @@ fn worst<'f>(findings: impl IntoIterator<Item = &'f Finding>) -> Verdict {
 fn failure_kinds(findings: &[Finding]) -> BTreeSet<String> {
     let mut kinds = BTreeSet::new();
     for finding in findings.iter().filter(|it| it.verdict != Verdict::Valid) {
+        kinds.extend(undecided_part(finding).map(|it| format!("unknown: {}", qualified_name(&it))));
         if finding.anomalies.is_empty() {
             kinds.insert(format!("{}: {}", finding.verdict, qualified_name(finding)));
         }

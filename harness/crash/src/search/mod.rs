@@ -145,6 +145,7 @@ impl<'a> Search<'a> {
             }
             // A violation counts, whatever goes wrong later.
             Err(error) if self.has_violation() => {
+                self.report().has_given_up = true;
                 self.monitor.note(&format!("stopped early: {error:#}"));
             }
             result => result?,

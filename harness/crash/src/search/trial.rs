@@ -317,10 +317,14 @@ impl<'a> Trial<'a> {
         let (elapsed, stage) = (self.start.elapsed(), *lock(&self.stage));
         let is_needed = stage == Stage::Required
             || stage == Stage::DefaultDepth && elapsed < DEFAULT_DEPTH_TIME;
-        (self.poll)()
+        let has_time = (self.poll)()
             && self.budget.map_or(is_needed, |budget| {
                 elapsed < budget || is_needed && !self.search.has_violation()
-            })
+            });
+        if is_needed && !has_time {
+            self.search.report().has_given_up = true;
+        }
+        has_time
     }
 
     /// Makes the verdict unknown, because there is nothing to enumerate.

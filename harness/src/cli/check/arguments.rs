@@ -11,6 +11,7 @@ use clap::Args;
 use super::JudgeArguments;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
 use crate::cli::result::ResultOptions;
+use crate::cli::snapshot::SnapshotOptions;
 
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
@@ -89,6 +90,8 @@ pub(crate) struct CheckArguments {
     pub(super) judge: JudgeArguments,
     #[command(flatten)]
     pub(super) result: ResultOptions,
+    #[command(flatten)]
+    pub(super) snapshot: SnapshotOptions,
 }
 
 pub(super) const ONLY_BANKS: &str =
@@ -206,6 +209,10 @@ impl CheckArguments {
             let is_alone = path.is_none() || self.histories.len() == 1;
             anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
         }
+        anyhow::ensure!(
+            !self.snapshot.is_given() || self.histories.len() == 1,
+            "--snapshot takes one history, and several were given"
+        );
         // An option without effect is refused, because users would believe that it counts.
         let asks = |promise: Promise| self.promises.iter().any(|it| it.property == promise);
         let is_order_judged = asks(Promise::Linearizability)

@@ -22,6 +22,7 @@ use self::reading::Reading;
 use self::source::Source;
 use super::reproduction::Reproduction;
 use super::result::Reporter;
+use super::snapshot::Origin;
 use super::{Failure, WRONG_USAGE, exit_code, print_error, say, style};
 use crate::cli::time_budget::TimeBudget;
 use crate::plan::Plan;
@@ -78,7 +79,10 @@ impl JudgeArguments {
 /// Judges each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
 /// still judged, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
-    arguments.result.without_json_flag().report("check", |reporter| check_all(arguments, reporter))
+    arguments.result.without_json_flag().report(
+        "check",
+        arguments.snapshot.after(Origin::Recorded, |reporter| check_all(arguments, reporter)),
+    )
 }
 
 fn check_all(arguments: &CheckArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -146,6 +150,7 @@ impl Judged<'_> {
     fn add_to(&self, reporter: &mut Reporter) {
         let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
         case.explain_findings(&self.findings);
+        reporter.collect(&self.findings, None, false);
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         if let Some(error) = &self.error {
             case.message.clone_from(error);

@@ -45,6 +45,8 @@ pub(super) fn enumerate(
         add_cases(&tally, &suite.suite, scope.clone(), reporter);
         say(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
         let known = tally.known();
+        // The enumeration ends at its first unlisted violation.
+        reporter.collect(&worst.outcome.findings, known.as_ref(), verdict != Verdict::Valid);
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             say(style().wrap("", &line).trim_end())?;
         }

@@ -15,6 +15,7 @@ pub(super) use self::recorded::{enter_sandbox, failure, worker};
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions};
+use super::snapshot::{Form, Origin, SnapshotOptions};
 use super::{Failure, command_name, print_error};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
@@ -111,6 +112,8 @@ pub(crate) struct CrashPointsArguments {
     runs: PathBuf,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
 }
 
 impl CrashPointsArguments {
@@ -171,10 +174,16 @@ impl CrashPointsArguments {
 
 /// Runs the subcommand.
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
-    arguments.result.report("crash-points", |reporter| test(arguments, reporter))
+    arguments.result.report(
+        "crash-points",
+        arguments.snapshot.after(Origin::Live, |reporter| test(arguments, reporter)),
+    )
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    if arguments.snapshot.snapshot_form == Some(Form::Full) {
+        return Err(Failure::usage(anyhow!("the snapshot of a search is always an outline")));
+    }
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
         return test_commands(
             arguments,

@@ -61,7 +61,7 @@ pub(super) fn search(
         for seed in seeds.iter() {
             let was_stopped = executor.is_stopped();
             search.run(&subject(seed)?, seed, budget)?;
-            if was_stopped || search.has_violation() {
+            if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
                 break;
             }
         }
@@ -74,6 +74,7 @@ pub(super) fn search(
         }
         result => result.map_err(failure)?,
     };
+    reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
     say(&format!("\n{}Report  {}", report.text(style()), home.join("report.html").display()))?;
     match (report.conclusion(), executor.stopped()) {

@@ -55,6 +55,7 @@ impl Reproduction {
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
         let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
+        reporter.collect(findings, None, false);
         case.repeat = self.replay_command();
         reporter.add(case);
         Ok(verdict)

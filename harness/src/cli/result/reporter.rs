@@ -4,13 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
-use checker::Verdict;
+use checker::{Finding, Verdict};
 use jiff::Timestamp;
 use results::RunDirectory;
 use results::batch::{Report, Run, Scope, Status};
+use results::known::KnownOutcome;
 
 use super::output::conclusion_code;
 use super::{Output, ResultOptions};
+use crate::cli::snapshot::Collected;
 use crate::cli::{
     Failure, WRONG_USAGE, command_line, console, exit_code, github, invocation, print_error, say,
     style, without_repeated_causes,
@@ -28,6 +30,8 @@ pub(crate) struct Reporter {
     /// Whether nothing is written or printed.
     is_silent: bool,
     pub(crate) recorder: Recorder,
+    /// The findings so far, if a snapshot needs them.
+    pub(crate) collected: Option<Collected>,
     /// The Markdown report of the last run that was added.
     run_report: Option<String>,
 }
@@ -53,6 +57,7 @@ impl Reporter {
             is_silent,
             recorder,
             run_report: None,
+            collected: None,
         })
     }
 
@@ -115,6 +120,19 @@ impl Reporter {
         }
     }
 
+    /// Keeps findings for `--snapshot`.
+    pub(crate) fn collect(
+        &mut self,
+        findings: &[Finding],
+        known: Option<&KnownOutcome>,
+        is_incomplete: bool,
+    ) {
+        if let Some(collected) = &mut self.collected {
+            collected.add(findings, known);
+            collected.is_incomplete |= is_incomplete;
+        }
+    }
+
     pub(crate) fn add(&mut self, run: Run) {
         let command = (self.command != "run").then(|| self.command.clone());
         self.recorder.add(Run { command, ..run });
@@ -126,6 +144,7 @@ impl Reporter {
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
         let (summary, findings) = (!self.is_silent).then(|| read_results(directory))??;
         let info = &summary.run;
+        self.collect(&findings, summary.known.as_ref(), info.interrupted);
         let is_cut_short = info.interrupted && summary.verdict != Verdict::Invalid;
         let status = if is_cut_short { Status::CutShort } else { summary.verdict.into() };
         let mut run = Run {

@@ -8,7 +8,7 @@ use results::printable::one_line;
 
 pub(super) const SUMMARY_CHARS: usize = 600;
 /// Separates the results in a summary.
-pub(super) const ALSO: &str = "; also ";
+pub(super) const ALSO: &str = Symptom::SEPARATOR;
 
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {

@@ -56,9 +56,13 @@ fn a_known_crash_without_a_loss_does_not_hide_one_in_another_file() {
         "workload": "echo 1 > one; sync one; : second; echo done",
         "check": "grep -q [01] one; grep -q [01] two",
     }));
+    let pinned = "crash-points test.yaml --depth 2 --jobs 1 --snapshot test.snap";
     tolerate(&here, "test.yaml", "--time-limit 5s --jobs 4");
+    here.schism(&format!("{pinned} --update-snapshot"), 0);
+    here.schism(pinned, 0);
     edit(&here, "test.yaml", ": second", "echo 1 > two");
     search(&here, "test.yaml --depth 2 --by kill", 1);
+    assert_has(&here.schism(pinned, 1).both(), "+anomaly: crash after `resize two`");
 }
 
 #[test]

@@ -1,0 +1,77 @@
+//! Tests `--snapshot`, and snapshots through `harness::api`.
+
+use harness::api::{Runner, Snapshot};
+
+use crate::workspace::{SCHISM, Workspace, assert_has};
+
+const STALE: &str = "{:process 4, :type :invoke, :f :write, :value 7}
+{:process 4, :type :ok, :f :write, :value 7}
+{:process 9, :type :invoke, :f :read}
+{:process 9, :type :ok, :f :read, :value nil}
+";
+const CHECK: &str = "check h.edn -p linearizability --snapshot new/h.snap";
+
+fn with_history() -> Workspace {
+    let here = Workspace::empty();
+    here.write("h.edn", STALE);
+    here
+}
+
+#[test]
+fn a_snapshot_passes_only_once_it_is_accepted_and_while_it_matches() {
+    let here = with_history();
+    assert_has(&here.schism(CHECK, 1).both(), "does not exist");
+    here.schism(&format!("{CHECK} --update-snapshot"), 0);
+    let from_windows = format!("\u{feff}{}", here.read("new/h.snap").replace('\n', "\r\n"));
+    here.write("new/h.snap", &from_windows);
+    here.schism(&format!("{CHECK} --results same"), 0);
+    here.schism("merge same", 0);
+
+    here.write("h.edn", &STALE.replace("nil", "7"));
+    assert_has(&here.schism(&format!("{CHECK} --results fixed"), 1).both(), "\n-  stale read\n");
+    assert_has(&here.read("fixed/junit.xml"), "+verdict: valid");
+    here.write("h.edn", "no history");
+    here.schism(&format!("{CHECK} --update-snapshot"), 254);
+    assert_eq!(here.read("new/h.snap"), from_windows);
+}
+
+#[test]
+fn an_update_overwrites_nothing_but_a_snapshot() {
+    let here = with_history();
+    assert_has(
+        &here.schism("check h.edn --snapshot h.edn --update-snapshot", 254).both(),
+        "not a snapshot",
+    );
+    assert_eq!(here.read("h.edn"), STALE);
+}
+
+#[test]
+fn insta_takes_the_snapshot_of_a_history() {
+    let here = with_history();
+    let runner = Runner::new(SCHISM, here.path("runs"));
+    let findings = runner.check(here.path("h.edn"), &["-p", "linearizability"]).unwrap();
+    insta::assert_snapshot!(Snapshot::full(&findings), @r"
+    schism snapshot 2
+    verdict: invalid
+
+    linearizability: invalid
+      stale read
+        1-2  p1  write v1 -> ok
+        3-4  p2  read -> nil
+    ");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_outline_of_a_live_run_recurs_until_its_bug_changes() {
+    let here = Workspace::new();
+    here.suite("live", "200ms", "echo sum $$ is $(cat bug); false");
+    here.write("bug", "low");
+    here.schism("run live.yaml --snapshot live.snap --update-snapshot", 0);
+    here.schism("report runs/live/latest --snapshot live.snap --snapshot-form outline", 0);
+    here.schism("replay runs/live/latest --snapshot live.snap", 0);
+    here.write("bug", "high");
+    here.schism("run live.yaml --snapshot live.snap --results out", 1);
+    assert_has(&here.read("out/report.md"), "sum … is high");
+    here.schism("run live.yaml --seeds 2 --snapshot live.snap", 254);
+}
