@@ -98,7 +98,10 @@ impl<'r> Conductor<'r> {
 
     fn record_log_matches(&self) -> Result<()> {
         let Supervisor { run, cluster, .. } = &self.supervisor;
-        search_logs(cluster, run.directory, &mut |mut event| Ok(run.recorder.record(&mut event)?))
+        search_logs(cluster, run.directory, &mut |mut event| {
+            Ok(run.recorder.record(&mut event)?)
+        })?;
+        Ok(())
     }
 }
 

@@ -50,6 +50,10 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         budget,
         &mut findings,
     );
+    if history.has_note::<CrashState>() {
+        // An exit on a crash state is a failed recovery, which "no node exited" would contradict.
+        findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
+    }
     findings.extend(evidence::assess(plan, history));
     findings
 }

@@ -15,11 +15,13 @@ use crate::plan::targets::fatal_patterns;
 const LINES_PER_PATTERN_MAX: usize = 50;
 
 /// Records a note for each node that has patterns. Each different line is a failure, so that a known one hides no other.
+/// Returns these lines in the order of each log.
 pub(crate) fn search_logs(
     cluster: &Cluster,
     run: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,
-) -> Result<()> {
+) -> Result<Vec<String>> {
+    let mut lines = BTreeMap::new();
     let mut shapes = BTreeMap::new();
     for (node, state) in cluster
         .nodes()
@@ -40,11 +42,12 @@ pub(crate) fn search_logs(
         let mut note = Assertions { node: node.clone(), ..Assertions::default() };
         for (pattern, matches) in state.launch.fail_on_log.iter().zip(search.matches) {
             note.passed += u64::from(matches.count == 0);
+            lines.extend(matches.examples.iter().map(|it| ((node, it.number), it.quote.clone())));
             note.failed.extend(failures(pattern, matches, shapes.entry(pattern).or_default()));
         }
         record(note.to_event(0))?;
     }
-    Ok(())
+    Ok(lines.into_values().collect())
 }
 
 /// Returns the name and the description of each failure. The checker merges equal names, so a name is numbered by the

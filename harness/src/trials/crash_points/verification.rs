@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use checker::notes::{Assertions, Crash, CrashRecovery, CrashState, RunNote as _};
+use checker::notes::{Crash, CrashRecovery, CrashState};
 use checker::{Budget, Function, History, Value, Verdict};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
 use itertools::Itertools as _;
@@ -72,7 +72,9 @@ impl Server {
             None => self.session.note(&CrashRecovery { error: None }),
             Some(Stop::WrongData | Stop::MissingData) => {}
             Some(Stop::Failed(why) | Stop::TimedOut(why)) => {
-                let error = Some(prefix.to_owned() + &one_line(why, SUMMARY_CHARS));
+                // A long result must not hide the next.
+                let why = why.split(ALSO).map(|it| one_line(it, SUMMARY_CHARS)).join(ALSO);
+                let error = Some(format!("{prefix}{why}"));
                 self.session.note(&CrashRecovery { error });
             }
         }
@@ -177,13 +179,12 @@ impl Server {
 
     /// Records the matches of `fail-on-log` and the server's own assertions.
     fn require_no_failed_assertion(&mut self) -> Result<()> {
-        let mut failures = Vec::new();
-        search_logs(&self.cluster, &self.directory, &mut |event| {
-            failures
-                .extend(Assertions::from_event(&event).unwrap_or_default().failed.into_values());
+        let lines = search_logs(&self.cluster, &self.directory, &mut |event| {
             self.session.add_note(event);
             Ok(())
         })?;
+        let mut failures =
+            lines.iter().map(|it| format!("the log matches `fail-on-log`: {it}")).collect_vec();
         for (node, reported) in self.cluster.local_assertions() {
             let note = assertions::note(&node, &reported);
             failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
