@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use super::package::{NEEDED, Package};
 use super::runner::{Runner, yaml};
 use crate::require;
 use crate::workspace::{SCHISM, Workspace, assert_has, expect, project};
@@ -63,8 +62,11 @@ fn edit(runner: &Runner, file: &str, old: &str, new: &str) {
 }
 
 /// Returns a runner whose repository has two known bugs.
-fn runner(package: &Package) -> Runner {
-    let mut runner = Runner::new(&package.archive);
+fn runner() -> Runner {
+    let mut runner = Runner::new("p.tgz");
+    // Each job would take seconds to unpack a real package.
+    runner.disk.script("package/schism", &format!("exec '{SCHISM}' \"$@\""));
+    expect(runner.disk.program("tar").args(["-czf", "repository/p.tgz", "package"]), 0);
     runner.environment.insert("SHOP_API_TOKEN".to_owned(), SECRET.to_owned());
     for (file, text) in [
         ("suite", SUITE.to_owned() + &CLUSTER.replace("--fixed", "--fixed, --panics")),
@@ -107,9 +109,7 @@ fn job(runner: &mut Runner, command: &str, code: i32) -> String {
 fn a_pipeline_of_four_commands_is_green_with_known_bugs_and_red_with_others() {
     require::target(&["python3"]);
     require::fuse();
-    require::programs(NEEDED);
-    let package = Package::of_this_build();
-    let runner = &mut runner(&package);
+    let runner = &mut runner();
     for command in ["run", "crash-points", "sweep"] {
         job(runner, command, 0);
     }
