@@ -33,14 +33,14 @@ impl Report {
                 abridged_scope(&lines).iter().map(|it| format!("- {}", escape(it))).join("\n");
             blocks.extend(Some(list).filter(|it| !it.is_empty()));
         }
+        blocks.extend(failure_blocks(&self.groups()));
         let has_figures = |run: &&Run| run.status.is_success() && !run.details.is_empty();
         let successes = self.runs.iter().filter(has_figures).collect_vec();
         let figures = fitting(&successes, SUCCESSES_BYTES, |run| {
-            sized(format!("**{}**\n\n{}", escape(&run.title()), folded_details("Output", run)))
+            sized(format!("### {}\n\n{}", escape(&run.title()), folded_details("Output", run)))
         });
         let more = left_out(successes.len(), figures.len(), "table");
         blocks.extend(figures.into_iter().chain(more));
-        blocks.extend(failure_blocks(&self.groups()));
         blocks.join("\n\n") + "\n"
     }
 }
