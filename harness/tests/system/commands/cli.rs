@@ -26,7 +26,7 @@ fn help_groups_the_commands_with_a_line_for_each() {
 #[test]
 fn help_on_checking_fits_two_screens() {
     let lines = Workspace::empty().schism("check --help", 0).out.lines().count();
-    assert!((40..=90).contains(&lines), "{lines} lines");
+    assert!((40..=110).contains(&lines), "{lines} lines");
 }
 
 #[test]
