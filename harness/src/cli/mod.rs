@@ -18,8 +18,6 @@ mod compare;
 mod compose;
 mod console;
 mod contain;
-#[cfg(test)]
-mod conventions;
 mod crash_points;
 mod doctor;
 mod execution;
@@ -323,6 +321,9 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     }
     Ok(0)
 }
+
+#[cfg(test)]
+mod conventions;
 
 #[cfg(test)]
 mod tests {
