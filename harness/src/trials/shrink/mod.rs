@@ -37,7 +37,7 @@ use checker::shrink::minimal;
 use checker::{Anomaly, Finding};
 use itertools::Itertools as _;
 use results::RunDirectory;
-use workloads::Speaks;
+use workloads::{Speaks, WorkloadSpec};
 
 use crate::plan::Plan;
 use crate::plan::schedule::PlannedFault;
@@ -243,6 +243,12 @@ impl Search<'_> {
     /// Returns the first story that shows the anomaly: the operations of a witness, those of its
     /// key, or all.
     fn first_that_shows(&mut self, story: &Story, anomalies: &[Anomaly]) -> Option<Story> {
+        // The keys of a template name its commands, which cannot be copied and may depend on each other.
+        let mut workloads =
+            self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
+        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_))) {
+            return None;
+        }
         let only = |is_told: &dyn Fn(&Told) -> bool| {
             let told = story.operations.iter().filter(|told| is_told(told));
             Story { operations: told.cloned().collect(), faults: story.faults.clone() }
