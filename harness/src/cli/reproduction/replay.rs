@@ -12,7 +12,8 @@ use crate::cli::{Failure, exit_code, print_error, recording, say, style};
 use crate::trials::executor::Executor;
 
 /// How a shell fails if it cannot execute or find a program.
-const NOT_STARTED: [&str; 2] = ["(exit status: 126)", "(exit status: 127)"];
+const NOT_STARTED: [&str; 4] =
+    ["exit status: 126", "exit status: 127", "with code 126", "with code 127"];
 
 impl Reproduction {
     pub(in crate::cli) fn replay(
