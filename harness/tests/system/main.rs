@@ -27,6 +27,7 @@ mod manual;
 mod measuring;
 mod pipelines;
 mod recording;
+mod reproductions;
 mod require;
 mod runner;
 mod runs;

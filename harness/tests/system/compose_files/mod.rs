@@ -13,7 +13,7 @@ use crate::users::{self, NOBODY};
 use crate::workspace::{SCHISM, Workspace, expect};
 
 /// Writes `shell.tar`, an image with this machine's shell and a few tools.
-const ASSEMBLE: &str = r#"
+pub(crate) const ASSEMBLE: &str = r#"
 mkdir -p root/bin root/etc image
 for name in sh bash cat chown id perl rm sleep; do
     cp "$(command -v $name)" root/bin

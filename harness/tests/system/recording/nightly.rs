@@ -66,6 +66,16 @@ fn etcd_before_the_bug_is_valid_and_its_recording_is_not_kept() {
     assert_eq!(shell(&workspace, "find results -name recording"), "");
 }
 
+#[test]
+#[ignore = "slow tier"]
+fn every_consumer_keeps_the_verdict_of_a_recording() {
+    require::virtual_machine();
+    let mut found = crate::reproductions::producers::a_run_with("--record");
+    found.replay_options = "--exact";
+    found.bundle_options = "--recording";
+    found.assert_every_consumer_keeps_the_verdict();
+}
+
 /// Records a batch with a copy of that `version` of etcd, which may be anywhere on the path.
 fn record_etcd(version: &str, options: &str, code: i32) -> Workspace {
     let (workspace, path) = (prepare(), std::env::var("PATH").unwrap());
