@@ -21,8 +21,8 @@ use crate::cli::snapshot::SnapshotOptions;
 #[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
-    /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; the directory of a run of
-    /// schism, Jepsen or etcd's robustness tests; a crash state; or a bundle
+    /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
+    /// etcd's robustness tests; a crash state; or a bundle
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
     /// Properties to check; inferred if omitted

@@ -67,7 +67,10 @@ impl Reproduction {
     }
 
     pub(super) fn plan(&self) -> Result<Plan, Failure> {
-        read_plan(&self.plan_file())
+        // A plan is valid only where the directories that it names exist.
+        let _entered = self.enter()?;
+        let file = self.plan_file();
+        read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
 
     pub(super) fn is_bundled(&self) -> bool {
@@ -86,6 +89,7 @@ impl Reproduction {
     /// Returns the name of the suite, and the seed.
     pub(super) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let Kind::CrashState(Some(state)) = &self.kind {
+            let _entered = self.enter()?;
             return Ok(match &state.subject {
                 SubjectSpec::Commands(test, seed) => {
                     (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
