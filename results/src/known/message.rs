@@ -24,7 +24,12 @@ fn parts(message: &str) -> Vec<&str> {
         return split(message);
     };
     let status = exit.rsplit(" into the run it ").next().unwrap_or(exit);
-    [status].into_iter().chain(fatal_lines(output).into_iter().flat_map(split)).collect()
+    // The empty part stands for the rest of the output.
+    [status]
+        .into_iter()
+        .chain(fatal_lines(output).into_iter().flat_map(split))
+        .chain([""])
+        .collect()
 }
 
 fn fatal_lines(output: &str) -> Vec<&str> {

@@ -58,8 +58,7 @@ impl CauseSuggestion {
             self.names.extend(names);
         }
         if self.patterns.len() < LIST_MAX {
-            // Without its end, the result of a silent check would match those with any message.
-            self.patterns.extend(results.iter().map(|it| pattern(it) + "$"));
+            self.patterns.extend(results.iter().map(|it| pattern(it)));
         }
     }
 
@@ -91,6 +90,11 @@ fn quote(text: &str) -> String {
 /// Returns a regular expression for `message` and its recurrences.
 fn pattern(message: &str) -> String {
     let flags = if message.contains('\n') { "(?s)" } else { "" };
-    let parts = constant_parts(message).iter().map(|it| regex_lite::escape(it)).join(".*");
-    format!("{flags}{parts}")
+    // Exit code 1 must not match 101.
+    let boundary =
+        |part: &str| if part.ends_with(|it: char| it.is_ascii_digit()) { r"\b" } else { "" };
+    let parts =
+        constant_parts(message).iter().map(|it| regex_lite::escape(it) + boundary(it)).join(".*");
+    // Without its end, the pattern for a silent program would match any output.
+    format!("{flags}{parts}$")
 }

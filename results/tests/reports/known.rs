@@ -102,17 +102,18 @@ fn a_capped_list_of_known_anomalies_does_not_hide_another() {
 #[test]
 fn the_entry_for_a_crash_matches_its_recurrence_and_no_other_crash() {
     let crash = |time: u64, code: u8, message: &str| {
-        let output = format!("{time}:01 ready / panicked at /tmp/{time}/log.rs:7 / {message}");
+        let output =
+            format!("{time}:01 ready / panicked at /tmp/{time}/log.rs:7 / {message} / bye");
         let value = json!({"node": format!("n{time}"), "status": format!("exited with code {code}"), "last words": output});
         let event = json!({"time": time, "process": "nemesis", "type": "info", "f": "crash", "value": value});
         Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())
     };
-    let known = crash(1, 101, "can't find [17]");
+    let known = crash(1, 1, "can't find [17]");
     let entries = suggested(std::slice::from_ref(&known));
     for (other, conclusion) in [
-        (crash(2, 101, "can't find [4]"), Valid),
-        (crash(2, 101, "out of order"), Invalid),
-        (crash(2, 3, "can't find [4]"), Invalid),
+        (crash(2, 1, "can't find [4]"), Valid),
+        (crash(2, 1, "out of order"), Invalid),
+        (crash(2, 101, "can't find [4]"), Invalid),
     ] {
         assert_eq!(
             KnownOutcome::of_run(&entries, &[known.clone(), other], false).unwrap().conclusion,

@@ -43,7 +43,7 @@ fn a_suggested_entry_passes_the_job_until_the_same_run_shows_another_bug() {
     assert_has(&here.read("runs/live/latest/report.html"), "bug &#60;7&#62;");
     here.schism("report runs/live/latest", 1);
     here.write("second", "");
-    assert_has(&here.schism("run live.yaml --fail-fast", 1).out, "lost row'");
+    assert_has(&here.schism("run live.yaml --fail-fast", 1).out, "lost row$'");
 }
 
 #[test]
