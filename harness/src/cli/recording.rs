@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use clap::Args;
-use results::{RunDirectory, printable, shell_word};
+use results::{Bundle, RunDirectory, printable, shell_word};
 use vm::{Ending, Recording, Tools};
 
 use super::check::JudgeArguments;
@@ -116,7 +116,12 @@ pub(super) fn replay(
     recording.check_qemu().map_err(Failure::usage)?;
     let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
     let stop = stop.transpose().map_err(Failure::usage)?;
-    let plan = read_plan(recording.plan().map_err(Failure::usage)?)?;
+    // The recorded plan may name a template by a path of the sender's machine. That of a bundle does not.
+    let run = RunDirectory::open(original).map_err(Failure::usage)?;
+    let plan = match read_plan(recording.plan().map_err(Failure::usage)?) {
+        Err(_) if Bundle::root_of(&run).is_some() => read_plan(&Bundle::plan_of(&run)),
+        plan => plan,
+    }?;
     // The link `latest` of the suite keeps naming the recording.
     let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());

@@ -31,13 +31,11 @@ impl Reproduction {
                 say(&format!("Verdict {}", finding.verdict))?;
                 self.add_case(&[finding], reporter).map(exit_code)
             }
-            Kind::Plan | Kind::Recording if arguments.exact.exact => recording::replay(
-                &self.path,
-                &arguments.runs,
-                &arguments.exact,
-                arguments.judge,
-                reporter,
-            ),
+            Kind::Plan | Kind::Recording if arguments.exact.exact => {
+                let runs = self.resolve(&arguments.runs)?;
+                let _entered = self.enter()?;
+                recording::replay(&self.path, &runs, &arguments.exact, arguments.judge, reporter)
+            }
             Kind::Recording => {
                 print_error("note: this runs the plan again; --exact replays the recording");
                 replay_plan(self, arguments, reporter)
