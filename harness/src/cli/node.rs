@@ -58,8 +58,9 @@ pub(crate) struct NodeArguments {
     /// For `schism store up`: shut down when standard input closes
     #[arg(long, hide = true)]
     supervised: bool,
-    /// For `schism store up`: an empty directory begins a new cluster, whichever nodes dial it
-    #[arg(long, hide = true)]
+    /// Found a new cluster, and never rejoin a former one through a node that the file does not list. Give it to every
+    /// node on its first start
+    #[arg(long, requires = "config")]
     new_cluster: bool,
 }
 
