@@ -52,3 +52,33 @@ fn agree(expected: &Line, actual: &Line, is_masked: bool, may_be_cut: bool) -> b
         && (expected.text.len() == actual.text.len()
             || may_be_cut && expected.text.len() > actual.text.len())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn compare(original: &str, replay: &str, is_complete: bool) -> Option<String> {
+        let [original, replay] = [original, replay].map(|history| {
+            let run = tempfile::tempdir().unwrap();
+            fs::write(run.path().join("history.jsonl"), history).unwrap();
+            run
+        });
+        find(original.path(), replay.path(), is_complete)
+    }
+
+    #[test]
+    fn the_first_line_that_differs_is_shown() {
+        assert_eq!(compare("a\nb\n", "a\nb\n", true), None);
+        assert_eq!(
+            compare("a\nread 1\nc\n", "a\nread 2\nd\n", true).unwrap(),
+            "history.jsonl differs from line 2 on\n  original  read 1\n  replay    read 2"
+        );
+    }
+
+    #[test]
+    fn only_an_incomplete_replay_may_be_shorter() {
+        assert_eq!(compare("a\nb\n", "a\n", false), None);
+        assert!(compare("a\nb\n", "a\n", true).unwrap().ends_with("replay    (end of file)"));
+        assert!(compare("a\n", "a\nb\n", false).unwrap().contains("original  (end of file)"));
+    }
+}

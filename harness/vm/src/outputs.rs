@@ -83,3 +83,37 @@ impl Outputs<'_> {
 fn open(path: &Path) -> std::io::Result<File> {
     File::options().write(true).create(true).truncate(false).open(path)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Silent;
+
+    impl Console for Silent {
+        fn print(&self, _: &str) {}
+        fn status(&self, _: Duration, _: &str) {}
+        fn signal_count(&self) -> u8 {
+            0
+        }
+    }
+
+    #[test]
+    fn a_guest_writes_only_inside_its_run_directory() {
+        let parent = tempfile::tempdir().unwrap();
+        let run = parent.path().join("run");
+        let outside = parent.path().join("file");
+        let outputs = Outputs { run: &run, console: &Silent };
+        let write = |path: &str| outputs.accept(&Request::Write(path.into(), 0), b"data");
+        let link = Attributes { link_target: Some(parent.path().into()), ..Attributes::default() };
+        outputs.accept(&Request::Create("nodes/n1/link".into(), link), &[]).unwrap();
+
+        for path in ["../file", outside.to_str().unwrap(), "nodes/n1/link/file", format::DIRECTORY]
+        {
+            assert!(write(path).is_err(), "{path}");
+        }
+        assert!(!outside.exists());
+        write("nodes/n1/file").unwrap();
+        assert_eq!(fs::read(run.join("nodes/n1/file")).unwrap(), b"data");
+    }
+}

@@ -4,6 +4,8 @@
 
 pub(crate) mod keys;
 mod network;
+#[cfg(test)]
+mod tests;
 mod types;
 mod volumes;
 

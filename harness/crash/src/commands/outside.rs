@@ -49,3 +49,31 @@ pub(super) fn changed_behind_link(
         changed_below(&target, runs, start)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+    use std::time::{Duration, UNIX_EPOCH};
+
+    use super::*;
+
+    #[test]
+    fn only_a_new_write_behind_a_link_out_of_the_data_is_reported() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().canonicalize().unwrap();
+        for name in ["data", "wal"] {
+            fs::create_dir(root.join(name)).unwrap();
+            fs::write(root.join(name).join("1"), "").unwrap();
+        }
+        let data = root.join("data");
+        symlink("1", data.join("current")).unwrap();
+        assert_eq!(changed_behind_link(&data, None, UNIX_EPOCH), None);
+
+        symlink("../wal", data.join("wal")).unwrap();
+        assert_eq!(changed_behind_link(&data, None, UNIX_EPOCH), Some(root.join("wal/1")));
+        assert_eq!(changed_behind_link(&data, Some(&root.join("wal")), UNIX_EPOCH), None);
+        let later = SystemTime::now() + Duration::from_hours(1);
+        assert_eq!(changed_behind_link(&data, None, later), None);
+    }
+}

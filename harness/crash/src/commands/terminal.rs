@@ -55,3 +55,22 @@ impl Terminal {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    #[test]
+    fn half_a_line_counts_only_after_the_program_has_ended() {
+        let mut terminal = Terminal::open().unwrap();
+        assert_eq!(terminal.position(), 0);
+        terminal.writer.write_all(b"9\n1").unwrap();
+        assert_eq!(terminal.position(), 2);
+        terminal.writer.write_all(b"0").unwrap();
+        terminal.end_line();
+        assert_eq!(terminal.position(), 5);
+        assert_eq!(*terminal.output(), b"9\n10\n");
+    }
+}

@@ -71,3 +71,15 @@ pub(super) fn depths(first: usize, last: usize) -> impl Iterator<Item = usize> {
         (*depth < last).then(|| depth.saturating_mul(4).min(last))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_pass_has_exactly_the_requested_depth() {
+        assert_eq!(Vec::from_iter(depths(2, 50)), [2, 8, 32, 50]);
+        assert_eq!(Vec::from_iter(depths(8, 3)), [3]);
+        assert_eq!(depths(1, usize::MAX).last(), Some(usize::MAX));
+    }
+}
