@@ -31,7 +31,8 @@ impl fmt::Display for Sign {
 impl Description {
     /// Refuses marks that could never be reached.
     pub(crate) fn validate_marks(&self) -> Result<(), String> {
-        let has_metrics = self.metrics.as_ref().is_some_and(|it| it.starts_with("http://"));
+        let url = self.metrics.as_deref().unwrap_or_default();
+        let has_metrics = url.starts_with("http://") || url.starts_with("https://");
         self.marks.iter().try_for_each(|(name, sign)| match sign {
             Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is not a regular expression: {error}")

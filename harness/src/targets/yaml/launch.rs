@@ -6,6 +6,7 @@ use minijinja::context;
 use sandbox::image::ENTRYPOINT;
 
 use super::Definition;
+use crate::cluster::http::Endpoint;
 use crate::plan::suite::{Mistake, steps};
 use crate::plan::targets::{Check, Description, Launch};
 use crate::targets::Target as _;
@@ -90,7 +91,12 @@ impl Templates {
     pub(super) fn check(&self, field: &str, check: &Check) -> Result<Check, Mistake> {
         Ok(match check {
             Check::Tcp(address) => Check::Tcp(self.text(field, address)?),
-            Check::Http(url) => Check::Http(self.text(field, url)?),
+            Check::Http(url) => {
+                let url = self.text(field, url)?;
+                Endpoint::parse(&url)
+                    .map_err(|error| Mistake::at(steps!["target", field], error.to_string()))?;
+                Check::Http(url)
+            }
             Check::Command(command) => Check::Command(self.command(field, command)?),
         })
     }

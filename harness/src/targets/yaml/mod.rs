@@ -124,7 +124,7 @@ impl Definition {
                 let stream = TcpStream::connect(&address).await;
                 stream.map(drop).with_context(|| format!("failed to connect to {address}"))
             }
-            Check::Http(url) => http::get(&url, 1024).await.map(drop),
+            Check::Http(url) => http::get(&url, 0).await.map(drop),
             // The caller's deadline comes first, and means that the node has not answered.
             Check::Command(command) => node.run(&command, node.timeouts.command() * 2).await,
         }

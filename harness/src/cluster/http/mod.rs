@@ -1,0 +1,117 @@
+//! `GET` requests to nodes, for health checks and metrics. Callers set the timeout.
+
+#[cfg(test)]
+mod tests;
+mod tls;
+
+use anyhow::{Context, Result, bail, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use bytes::Bytes;
+use http_body_util::{BodyExt, Empty};
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper::header::{AUTHORIZATION, CONNECTION, HOST};
+use hyper::{Request, Response, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+
+/// Characters that people write in a path or a query, but that a request must have escaped.
+const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
+const PIPE_BYTES: usize = 64 << 10;
+
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+/// A parsed `http://` or `https://` URL.
+pub(crate) struct Endpoint {
+    host: String,
+    port: u16,
+    uses_tls: bool,
+    request: Request<Empty<Bytes>>,
+}
+
+/// Returns the first `bytes_max` bytes of the body at `url`, or an error unless the status is 200.
+pub(crate) async fn get(url: &str, bytes_max: u64) -> Result<String> {
+    let body = Endpoint::parse(url)?.get(bytes_max as usize).await;
+    Ok(String::from_utf8_lossy(&body.with_context(|| url.to_owned())?).into_owned())
+}
+
+impl Endpoint {
+    pub(crate) fn parse(url: &str) -> Result<Endpoint> {
+        let invalid = || format!("`{url}` is not an http:// or https:// URL");
+        let escaped = utf8_percent_encode(url.trim(), ESCAPED).to_string();
+        let uri: Uri = escaped.parse().with_context(invalid)?;
+        let uses_tls = match uri.scheme_str() {
+            Some("http") => false,
+            Some("https") => true,
+            _ => bail!(invalid()),
+        };
+        let authority = uri.authority().with_context(invalid)?;
+        let (login, address) =
+            authority.as_str().rsplit_once('@').unwrap_or(("", authority.as_str()));
+        let port = match address[authority.host().len()..].strip_prefix(':') {
+            Some(port) => port.parse().with_context(|| format!("`{url}` has an invalid port"))?,
+            None if uses_tls => 443,
+            None => 80,
+        };
+        let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let mut request = Request::get(format!("{}{query}", uri.path()))
+            .header(HOST, address)
+            .header(CONNECTION, "close");
+        if !login.is_empty() {
+            let login = BASE64_STANDARD.encode(percent_decode_str(login).collect::<Vec<u8>>());
+            request = request.header(AUTHORIZATION, format!("Basic {login}"));
+        }
+        Ok(Endpoint {
+            host: authority.host().trim_matches(['[', ']']).to_owned(),
+            port,
+            uses_tls,
+            request: request.body(Empty::new()).with_context(invalid)?,
+        })
+    }
+
+    async fn get(self, bytes_max: usize) -> Result<Vec<u8>> {
+        let mut stream = self.connect().await.context("failed to connect")?;
+        // hyper refuses a response that precedes the request, which is how `nc -l` answers. Behind
+        // this pipe it sees nothing before its first poll, in which it sends the request.
+        let (near_end, mut far_end) = tokio::io::duplex(PIPE_BYTES);
+        let relay = async move { tokio::io::copy_bidirectional(&mut far_end, &mut stream).await };
+        let (mut sender, connection) = http1::Builder::new()
+            .title_case_headers(true)
+            .ignore_invalid_headers_in_responses(true)
+            .handshake(TokioIo::new(near_end))
+            .await?;
+        let response = sender.send_request(self.request);
+        let transfer = async {
+            // Their errors also end the response.
+            let _ = tokio::join!(biased; connection, relay);
+            std::future::pending().await
+        };
+        tokio::select! {
+            body = async { read_body(response.await?, bytes_max).await } => body,
+            never = transfer => never,
+        }
+    }
+
+    async fn connect(&self) -> Result<Box<dyn Stream>> {
+        let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
+        if self.uses_tls {
+            return Ok(Box::new(tls::connect(&self.host, stream).await?));
+        }
+        Ok(Box::new(stream))
+    }
+}
+
+async fn read_body(mut response: Response<Incoming>, bytes_max: usize) -> Result<Vec<u8>> {
+    ensure!(response.status() == StatusCode::OK, "{:?} {}", response.version(), response.status());
+    let mut body = Vec::new();
+    while body.len() < bytes_max
+        && let Some(frame) = response.frame().await
+    {
+        body.extend_from_slice(&frame?.into_data().unwrap_or_default());
+    }
+    body.truncate(bytes_max);
+    Ok(body)
+}
