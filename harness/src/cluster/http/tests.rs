@@ -15,7 +15,10 @@ fn expired_certificate() -> TlsAcceptor {
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/testdata/tls");
     let certificate = CertificateDer::from_pem_file(format!("{directory}/a-expired.pem")).unwrap();
     let key = PrivateKeyDer::from_pem_file(format!("{directory}/key.pem")).unwrap();
-    let config = ServerConfig::builder().with_no_client_auth();
+    let config = ServerConfig::builder_with_provider(tls::provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()))
 }
 
