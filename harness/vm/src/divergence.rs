@@ -60,7 +60,7 @@ mod tests {
     fn compare(original: &str, replay: &str, is_complete: bool) -> Option<String> {
         let [original, replay] = [original, replay].map(|history| {
             let run = tempfile::tempdir().unwrap();
-            fs::write(run.path().join("history.jsonl"), history).unwrap();
+            std::fs::write(run.path().join("history.jsonl"), history).unwrap();
             run
         });
         find(original.path(), replay.path(), is_complete)
