@@ -88,7 +88,9 @@ impl Snapshot {
     /// Whether `text` is a snapshot, perhaps with the markers of a merge conflict.
     #[doc(hidden)]
     pub fn is_in(text: &str) -> bool {
-        text.lines().any(|line| line.starts_with(HEADER))
+        let mut lines = text.trim_start().lines().filter(|it| !it.starts_with("<<<<<<<"));
+        let form = lines.next().and_then(|it| it.trim_end().strip_prefix(HEADER));
+        matches!(form, Some("" | ", outline"))
     }
 
     /// Returns a unified diff from `expected` to this snapshot, or `None` if only the ends of lines differ.

@@ -75,3 +75,17 @@ fn the_outline_of_a_live_run_recurs_until_its_bug_changes() {
     assert_has(&here.read("out/report.md"), "sum … is high");
     here.schism("run live.yaml --seeds 2 --snapshot live.snap", 254);
 }
+
+#[test]
+fn a_file_that_only_quotes_a_snapshot_is_not_overwritten() {
+    let here = with_history();
+    for (text, code) in [
+        ("# Notes\n\nschism snapshot 2\nverdict: valid\n", 254),
+        ("schism snapshot 20\n", 254),
+        ("<<<<<<< HEAD\nschism snapshot 2, outline\n=======\n", 0),
+    ] {
+        here.write("file", text);
+        here.schism("check h.edn --snapshot file --update-snapshot", code);
+        assert_eq!(here.read("file") == text, code == 254, "{text}");
+    }
+}
