@@ -62,6 +62,14 @@ impl Collected {
         }
     }
 
+    /// Known failures have reported their own gaps.
+    fn not_checked(&self) -> Vec<String> {
+        match &self.known {
+            Some(known) => Snapshot::not_checked(&known.unlisted(&self.findings)),
+            None => Snapshot::not_checked(&self.findings),
+        }
+    }
+
     fn snapshot(&self, form: Form) -> Snapshot {
         match form {
             Form::Full => Snapshot::full(&self.findings),
@@ -124,11 +132,15 @@ impl SnapshotOptions {
         let message = format!("The snapshot {} {outcome}.", file.name);
         let details = diff.unwrap_or_default();
         print_error(&format!("\n{details}{message}"));
+        let suite = reporter.recorder.call.runs.first().map_or("", |it| &it.suite);
+        let mut case = reporter.case(suite, &format!("snapshot {}", file.name), verdict);
         if verdict == Verdict::Valid {
             mark_failures_as_known(reporter, &message);
+            case.scope.not_checked = collected.not_checked();
+            for gap in &case.scope.not_checked {
+                print_error(&format!("Not checked: {gap}"));
+            }
         }
-        let suite = reporter.recorder.call.runs.first().map_or("", |it| &it.suite);
-        let case = reporter.case(suite, &format!("snapshot {}", file.name), verdict);
         reporter.add(Run { message, details, ..case });
         Ok(exit_code(verdict))
     }

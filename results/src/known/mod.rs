@@ -11,7 +11,7 @@ mod entry;
 pub(crate) mod message;
 pub(crate) mod names;
 pub(crate) mod outcome;
-mod recheck;
+pub(crate) mod recheck;
 mod suggestion;
 
 pub use entry::{EntryError, KnownFailure};

@@ -17,7 +17,7 @@ use super::KnownFailure;
 use super::outcome::{undecided_part, unknown};
 
 /// Checkers that stop at the first violation, of a key or of the history.
-const STOP_EARLY: [&str; 5] = [
+pub(crate) const STOP_EARLY: [&str; 5] = [
     "linearizability",
     "sequential consistency",
     "causal consistency",

@@ -25,6 +25,7 @@ use itertools::Itertools as _;
 
 use crate::known::KnownOutcome;
 use crate::known::outcome::undecided_part;
+use crate::known::recheck::STOP_EARLY;
 use crate::printable::one_line;
 use crate::report::normalized::{is_passed_self_check, qualified_name};
 
@@ -83,6 +84,22 @@ impl Snapshot {
             lines.extend(failure_kinds(findings));
         }
         Snapshot { lines }
+    }
+
+    /// Returns where a new bug could leave the snapshot of `findings` unchanged.
+    #[doc(hidden)]
+    pub fn not_checked(findings: &[Finding]) -> Vec<String> {
+        let mut gaps = Vec::new();
+        for finding in findings {
+            let checker = crate::text::wording::checker(finding);
+            if undecided_part(finding).is_some() {
+                gaps.push(format!("{checker}, which is unknown in the snapshot"));
+            }
+            if !finding.anomalies.is_empty() && STOP_EARLY.contains(&&*finding.checker) {
+                gaps.push(format!("further violations of {checker} after those in the snapshot"));
+            }
+        }
+        gaps.into_iter().unique().collect()
     }
 
     /// Whether `text` is a snapshot, perhaps with the markers of a merge conflict.

@@ -89,3 +89,17 @@ fn a_file_that_only_quotes_a_snapshot_is_not_overwritten() {
         assert_eq!(here.read("file") == text, code == 254, "{text}");
     }
 }
+
+#[test]
+fn a_matching_snapshot_lists_what_it_has_not_checked() {
+    let here = Workspace::empty();
+    for (history, code, text) in [
+        (STALE.to_owned(), 2, "further violations of linearizability"),
+        (STALE.replace(":ok", ":info"), 2, "which is unknown in the snapshot"),
+        (STALE.replace("nil", "7"), 0, "matches"),
+    ] {
+        here.write("h.edn", &history);
+        here.schism(&format!("{CHECK} --update-snapshot"), 0);
+        assert_has(&here.schism(&format!("{CHECK} --fail-on-not-checked"), code).both(), text);
+    }
+}
