@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::names;
+use super::{message, names};
 
 /// At the end of a cause, it matches any text.
 const WILDCARD: &str = "...";
@@ -167,7 +167,10 @@ impl KnownFailure {
         // Users, and the command that started a run, see only the masked text.
         let text = secrets::mask(text);
         self.message.is_empty()
-            || self.message.iter().any(|it| Regex::new(it).is_ok_and(|it| it.is_match(&text)))
+            || self
+                .message
+                .iter()
+                .any(|it| Regex::new(it).is_ok_and(|it| message::is_match(&it, &text)))
     }
 
     pub(super) fn allows_unknown(&self, finding: &Finding) -> bool {

@@ -1,4 +1,4 @@
-//! Reduces the message of a failure to the parts that are the same in each run.
+//! Finds what identifies a failure in its message: the parts that are the same in each run, and the fatal error.
 
 use std::sync::LazyLock;
 
@@ -9,12 +9,45 @@ static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"((?:status:?|code|signal:?) \d+)|\*{3,}|\B/\S+/|\w*\d\w*(?:[-.:, ]+\w*\d\w*)*")
         .expect("the pattern is constant")
 });
-static FATAL: LazyLock<Regex> = LazyLock::new(|| {
+/// A line that may help to identify a crash, including source lines and stack frames.
+static RELEVANT: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new("(?i)panic|fatal|assert|exception|sanitizer").expect("the pattern is constant")
 });
+/// A line that announces a fatal error.
+static FATAL: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(concat!(
+        r"(?i:panic: |panicked at|\bfatal\b[^(]|\bassertion\b|check failed|terminate called",
+        r"|exception in thread|sanitizer: )|^[\w.]*(?:Error|Exception)(?::|$)",
+    ))
+    .expect("the pattern is constant")
+});
+/// What precedes the last lines of a server's log, in runs and on crash states.
+static BEFORE_OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new("Its last output was: |end of its log: |the server (?:exited|was) [^:]*: ")
+        .expect("the pattern is constant")
+});
+const LINE_SEPARATOR: &str = " / ";
+
+/// Whether `pattern` occurs in `message`, and not only in what a server logged before its last fatal error.
+pub(super) fn is_match(pattern: &Regex, message: &str) -> bool {
+    let Some(before) = BEFORE_OUTPUT.find(message) else { return pattern.is_match(message) };
+    let (exit, output) = message.split_at(before.end());
+    let lines: Vec<&str> = output.split(LINE_SEPARATOR).collect();
+    let (earlier, fatal) = lines.split_at(last_fatal_error(&lines));
+    let occurs_in =
+        |lines: &[&str]| pattern.is_match(&format!("{exit}{}", lines.join(LINE_SEPARATOR)));
+    pattern.is_match(message) && (occurs_in(fatal) || !occurs_in(earlier))
+}
+
+/// Returns the line at which the last fatal error begins, or 0 if there is none.
+fn last_fatal_error(lines: &[&str]) -> usize {
+    let last = lines.iter().rposition(|it| FATAL.is_match(it)).unwrap_or(0);
+    // The message of a Rust panic follows its location.
+    last.checked_sub(1).filter(|&it| lines[it].contains("panicked at")).unwrap_or(last)
+}
 
 /// Splits `message` at its times, numbers, node names and directories. Of a crashed node's output, only the
-/// fatal line remains, or else the last.
+/// lines about fatal errors remain, or else the last.
 pub(crate) fn constant_parts(message: &str) -> Vec<String> {
     parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
 }
@@ -36,10 +69,16 @@ fn fatal_lines(output: &str) -> Vec<&str> {
     if output.ends_with(".log is empty") {
         return vec![" is empty"];
     }
-    let lines: Vec<&str> = output.split(" / ").collect();
-    let first = lines.iter().rposition(|it| FATAL.is_match(it)).unwrap_or(lines.len() - 1);
+    let lines: Vec<&str> = output.split(LINE_SEPARATOR).collect();
+    let is_relevant =
+        |index: usize| RELEVANT.is_match(lines[index]) || FATAL.is_match(lines[index]);
     // Rust and Redis put the message on the next line.
-    lines[first..].iter().take(2).copied().filter(|it| *it != "…").collect()
+    let kept: Vec<&str> = (0..lines.len())
+        .filter(|&index| is_relevant(index) || is_relevant(index.saturating_sub(1)))
+        .map(|index| lines[index])
+        .filter(|it| *it != "…")
+        .collect();
+    if kept.is_empty() { vec![lines[lines.len() - 1]] } else { kept }
 }
 
 fn split(text: &str) -> Vec<&str> {

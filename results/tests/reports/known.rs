@@ -124,6 +124,51 @@ fn the_entry_for_a_crash_matches_its_recurrence_and_no_other_crash() {
 }
 
 #[test]
+fn a_message_before_another_fatal_error_does_not_make_a_crash_known() {
+    for exit in [
+        "it exited with code 2. Its last output was: ",
+        "the server did not start: it exited with code 2; end of its log: ",
+        "the server exited with code 2: ",
+    ] {
+        for (pattern, output, is_known) in [
+            ("full", "panic: full / serving / fatal error: out of memory", false),
+            ("code 2.*full.*$", "panic: full / … / KeyError: 7", false),
+            ("full", "warning: full / panic: nil pointer", false),
+            ("full", "panic: nil pointer / panic: full / runtime/panic.go:7", true),
+            ("full", "full / bye", true),
+            ("full.*aborting", "panic: full / FATAL: aborting", true),
+            ("log.rs", "panicked at log.rs:7: / assertion failed: n > 0", true),
+            ("code 2", "ready / panic: full", true),
+        ] {
+            let entry = entry(&format!("anomaly: node crash, message: '{pattern}'"));
+            let message = format!("{exit}{output}");
+            assert_eq!(entry.matches_message(&message), is_known, "{pattern} in {message}");
+        }
+    }
+}
+
+#[test]
+fn the_entry_for_a_crash_tells_assertions_with_the_same_last_line_apart() {
+    for output in [
+        "assert is_sorted / ^^^^^^^^^ / AssertionError",
+        "Assertion `is_sorted' failed. / abort / … / __assert_fail / main / _start",
+        "panic: is_sorted / FATAL: aborting",
+    ] {
+        let crash = |output: &str| {
+            let value = json!({"node": "n1", "status": "exited with code 1", "last words": output});
+            let event = json!({"time": 1, "process": "nemesis", "type": "info", "f": "crash", "value": value});
+            Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())
+        };
+        let entries = suggested(&[crash(output)]);
+        for (name, conclusion) in [("is_sorted", Valid), ("is_synced", Invalid)] {
+            let findings = [crash(&output.replace("is_sorted", name))];
+            let known = KnownOutcome::of_run(&entries, &findings, false).unwrap();
+            assert_eq!(known.conclusion, conclusion, "{entries:?}");
+        }
+    }
+}
+
+#[test]
 fn one_run_of_a_job_satisfies_a_required_entry() {
     let keys = "anomaly: stale read, required: true";
     let mut job =
