@@ -1,15 +1,45 @@
 //! Checks that each required known failure occurred in some run of its suite, so that a fix is noticed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use results::batch::{Conclusion, Report};
 use results::known::KnownOutcome;
 
-use super::call::Call;
+use super::call::{Call, Ending};
+use super::selection::Shard;
 
 /// Fails `report` for each required failure that no run of `calls` shows. If a run that is lacking or has failed
 /// could have shown it, there is only a note.
 pub(super) fn check(calls: &[Call], report: &mut Report) {
+    let mut failures = missing(calls);
+    // Such a call has failed by itself, which a merge must not clear.
+    for call in calls.iter().filter(|it| is_whole_job(it)) {
+        failures.extend(missing(std::slice::from_ref(call)));
+    }
+    let is_decided = report.shard.is_none() && report.conclusion == Conclusion::Valid;
+    for (subject, failure) in failures {
+        if is_decided {
+            report.conclusion = Conclusion::Invalid;
+            report.problems.push(format!(
+                "A required known failure of {subject} did not occur ({failure}). If it is fixed, remove the entry."
+            ));
+        } else {
+            report.notes.push(format!(
+                "A required known failure of {subject} did not occur in these runs ({failure})."
+            ));
+        }
+    }
+}
+
+/// Whether `call` leaves no run to another shard or to a retry.
+fn is_whole_job(call: &Call) -> bool {
+    call.shard() == Shard::WHOLE
+        && call.ending == Ending::Complete
+        && call.runs.iter().all(|it| it.status.is_success())
+}
+
+/// Returns the subject and the description of each required failure that no run of `calls` shows.
+fn missing(calls: &[Call]) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
     for run in calls.iter().flat_map(|call| &call.runs) {
         if let Some(known) = &run.scope.known {
@@ -19,20 +49,8 @@ pub(super) fn check(calls: &[Call], report: &mut Report) {
                 .or_insert_with(|| known.clone());
         }
     }
-    let is_decided = report.shard.is_none() && report.conclusion == Conclusion::Valid;
-    for (subject, outcome) in &outcomes {
-        for entry in outcome.missing() {
-            let failure = format!("{entry}: {}", entry.reason);
-            if is_decided {
-                report.conclusion = Conclusion::Invalid;
-                report.problems.push(format!(
-                    "A required known failure of {subject} did not occur ({failure}). If it is fixed, remove the entry."
-                ));
-            } else {
-                report.notes.push(format!(
-                    "A required known failure of {subject} did not occur in these runs ({failure})."
-                ));
-            }
-        }
-    }
+    let failures = outcomes.iter().flat_map(|(subject, outcome)| {
+        outcome.missing().map(move |entry| (subject.clone(), format!("{entry}: {}", entry.reason)))
+    });
+    failures.collect()
 }

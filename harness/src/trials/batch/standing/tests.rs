@@ -135,3 +135,20 @@ fn a_batch_whose_selection_is_corrupted_is_not_read_as_another_command() {
     assert!(Record::parse(&text, "absent".as_ref()).is_ok());
     assert!(Record::parse(&text.replace("1/2", "3/2"), "absent".as_ref()).is_err());
 }
+
+#[test]
+fn a_merge_does_not_clear_a_whole_job_that_lacked_a_required_failure() {
+    let showing = |second: i64, ending: Ending, count: usize| {
+        let entry = serde_json::json!({"anomaly": "outage", "reason": "bug 7", "required": true});
+        let known = serde_json::json!({"conclusion": "valid", "entries": [{"entry": entry, "count": count}]});
+        let mut call = command(second, "explore", ending, Valid);
+        call.runs[0].scope.known = serde_json::from_value(known).unwrap();
+        call
+    };
+    for (ending, conclusion) in
+        [(Ending::Complete, Conclusion::Invalid), (Ending::Interrupted, Conclusion::Valid)]
+    {
+        let calls = [showing(1, ending, 0), showing(2, Ending::Complete, 1)];
+        assert_eq!(merged(&calls).conclusion, conclusion, "{ending:?}");
+    }
+}
