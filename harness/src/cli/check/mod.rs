@@ -148,14 +148,17 @@ impl Judged<'_> {
     }
 
     fn add_to(&self, reporter: &mut Reporter) {
+        // An unread file is no case, because no retry could clear that.
+        if let Some(error) = &self.error {
+            let call = &mut reporter.recorder.call;
+            let errors = call.error.take().into_iter().chain([secrets::mask(error)]);
+            call.error = Some(itertools::join(errors, "; "));
+            return;
+        }
         let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
         case.explain_findings(&self.findings);
         reporter.collect(&self.findings, None, false);
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
-        if let Some(error) = &self.error {
-            case.message.clone_from(error);
-            reporter.recorder.call.error.get_or_insert_with(|| error.clone());
-        }
         reporter.add(case);
     }
 }

@@ -99,6 +99,7 @@ fn wrong_usage_fails_a_merge_and_does_not_block_the_corrected_command() {
         "bench",
         "selftest",
         "demo",
+        "check",
         "compare a",
         "bisect --good a --bad b",
     ] {
