@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as duration;
 use results::known::KnownFailure;
-use serde::de::Error as _;
 use serde::{Deserialize, Serialize};
 
 /// The commands of a test, as in its file.
@@ -103,18 +102,6 @@ impl Commands {
 
     /// Parses a file.
     pub fn parse(text: &str) -> Result<Commands, serde_yaml::Error> {
-        let commands: Commands = yaml::parse(text)?;
-        for (index, entry) in commands.known_failures.iter().enumerate() {
-            let error = |message: String| {
-                serde_yaml::Error::custom(format!("known-failures[{index}]: {message}"))
-            };
-            if !entry.is_cause() {
-                return Err(error(
-                    "a test without a server has no anomalies; list a `cause`".to_owned(),
-                ));
-            }
-            entry.validate(false).map_err(|it| error(it.to_string()))?;
-        }
-        Ok(commands)
+        yaml::parse(text)
     }
 }

@@ -20,7 +20,7 @@ use super::{Failure, command_name, print_error};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
-use crate::plan::suite::{Suite, SuiteError, validate};
+use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
 use crate::plan::words::duration_or_seconds;
 use crate::trials::crash_points::live::Enumeration;
 use crate::trials::crash_points::server::needs_live_runs;
@@ -197,6 +197,8 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
         Ok(text) if Commands::is_in(&text) => {
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
+            known_failures::validate_without_server(&commands.known_failures)
+                .map_err(|mistake| Failure::usage(SuiteError::meaning(name, &text, mistake)))?;
             test_commands(arguments, &commands, name, reporter)
         }
         _ => test_server(arguments, name, reporter),

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use checker::Budget;
 use itertools::Itertools as _;
+use results::known::KnownFailure;
 use workloads::WorkloadSpec;
 
 use super::{Mistake, Suite, steps};
@@ -39,6 +40,22 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
             workloads().flat_map(|it| it.checkers(suite.cluster.nodes, &Budget::default()));
         let checkers = checkers.map(|it| it.name()).chain(HARNESS_CHECKERS).collect();
         require("allow-unknown", "checker", &entry.allow_unknown, checkers)?;
+    }
+    Ok(())
+}
+
+/// Validates the entries of a crash test that consists of commands.
+pub(crate) fn validate_without_server(entries: &[KnownFailure]) -> Result<(), Mistake> {
+    for (index, entry) in entries.iter().enumerate() {
+        let mistake =
+            |key: &str, message: &str| Mistake::at(steps!["known-failures", index, key], message);
+        if !entry.is_cause() {
+            return Err(mistake(
+                "anomaly",
+                "a test without a server has no anomalies; list a `cause`",
+            ));
+        }
+        entry.validate(false).map_err(|it| mistake(it.key, &it.message))?;
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ mod datacentres;
 mod diagnose;
 mod embedded;
 mod hosts;
-mod known_failures;
+pub(crate) mod known_failures;
 mod locate;
 mod placement;
 mod rate;

@@ -51,7 +51,10 @@ fn parse(label: &str, code: &str) -> Result<()> {
             example.as_mapping_mut().and_then(|it| it.remove("bench")).context("no key `bench`")?;
             parse_suite(example)
         }
-        "yaml crash" => Ok(crash::Commands::parse(code).map(drop)?),
+        "yaml crash" => {
+            let entries = crash::Commands::parse(code)?.known_failures;
+            Ok(entries.iter().try_for_each(|it| it.validate(false))?)
+        }
         "yaml other" => Ok(()),
         _ => bail!("unknown label `{label}`"),
     }

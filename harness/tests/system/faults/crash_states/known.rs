@@ -86,3 +86,13 @@ fn the_known_failure_of_a_server_passes_on_recorded_states_and_in_live_runs() {
         );
     }
 }
+
+#[test]
+fn a_mistaken_entry_of_a_crash_test_is_shown_at_its_line() {
+    let here = Workspace::empty();
+    for key in ["cause: lsot", "anomaly: stale read"] {
+        let test = format!("workload: a\ncheck: b\nknown-failures:\n  - reason: c\n    {key}\n");
+        here.write("test.yaml", &format!("\u{feff}{}", test.replace('\n', "\r\n")));
+        assert_has(&here.schism("crash-points test.yaml", 254).both(), "test.yaml:5:");
+    }
+}
