@@ -14,7 +14,7 @@ use hyper::header::{AUTHORIZATION, CONNECTION, HOST};
 use hyper::{Request, Response, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::net::TcpStream;
 
 /// Characters that people write in a path or a query, but that a request must have escaped.
@@ -73,7 +73,10 @@ impl Endpoint {
     }
 
     async fn get(self, bytes_max: usize) -> Result<Vec<u8>> {
-        let mut stream = self.connect().await.context("failed to connect")?;
+        let (reader, writer) = tokio::io::split(self.connect().await.context("failed to connect")?);
+        // A script may close without the empty line after its headers. A health check needs only the status.
+        let end_of_headers = if bytes_max == 0 { "\r\n\r\n" } else { "" };
+        let mut stream = tokio::io::join(reader.chain(end_of_headers.as_bytes()), writer);
         // hyper refuses a response that precedes the request, which is how `nc -l` answers. Behind
         // this pipe it sees nothing before its first poll, in which it sends the request.
         let (near_end, mut far_end) = tokio::io::duplex(PIPE_BYTES);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
@@ -77,4 +77,22 @@ fn a_login_in_the_url_becomes_basic_authentication() {
     let request = Endpoint::parse("http://a:b%40@n1:9200/").unwrap().request;
     assert_eq!(request.headers()[AUTHORIZATION], "Basic YTpiQA==");
     assert_eq!(request.headers()[HOST], "n1:9200");
+}
+
+#[tokio::test]
+async fn a_status_line_alone_answers_a_health_check() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    for (response, is_ready) in
+        [("HTTP/1.1 200 OK\n", true), ("HTTP/1.1 503 No\n", false), ("", false)]
+    {
+        let server = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.write_all(response.as_bytes()).await.unwrap();
+            stream.shutdown().await.unwrap();
+            let _ = stream.read_to_end(&mut Vec::new()).await;
+        };
+        let ((), body) = tokio::join!(server, get(&url, 0));
+        assert_eq!(body.is_ok(), is_ready, "{response}");
+    }
 }
