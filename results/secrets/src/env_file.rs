@@ -24,7 +24,7 @@ pub(crate) fn parse(mut text: &str, outer: Lookup<'_>) -> Vec<(String, String)> 
     let mut variables: Vec<(String, String)> = Vec::new();
     while let Some(line) = text.split_inclusive('\n').next() {
         let head = line.split_once(['=', ':']).map_or("", |(head, _)| head);
-        let name = head.trim().trim_start_matches("export ").trim();
+        let name = head.trim().trim_start_matches("export ").trim_start_matches("export\t").trim();
         if !is_name(name) {
             text = &text[line.len()..];
             continue;

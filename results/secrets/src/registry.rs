@@ -88,11 +88,26 @@ impl Registry {
     pub(crate) fn add_env_file(&mut self, path: &Path) -> Option<PathBuf> {
         let path = std::path::absolute(path).ok()?;
         if self.variables.iter().all(|it| it.file.as_ref() != Some(&path)) {
-            for (name, value) in env_file::parse(&env_file::read(&path)?, &|it| self.lookup(it)) {
+            let text = env_file::read(&path)?;
+            for (name, value) in env_file::parse(&text, &|it| self.lookup(it)) {
                 self.add_variable(&name, &value, Some(path.clone()));
             }
+            self.add_literal_values(&text);
         }
         Some(path)
+    }
+
+    /// A server may load an env file itself, with a library that converts line ends and leaves `$` alone.
+    fn add_literal_values(&mut self, text: &str) {
+        let text = text.replace("\r\n", "\n");
+        for (name, value) in env_file::parse(&text.replace('$', "$$"), &|_| None) {
+            let mut parts = secret_parts(&name, &value);
+            parts.retain(|it| text.contains(*it) && !it.starts_with('$'));
+            // Such libraries do expand `${NAME}`.
+            if !value.contains("${") {
+                self.add_needles(&name, &parts);
+            }
+        }
     }
 
     fn lookup(&self, name: &str) -> Option<String> {
@@ -225,5 +240,23 @@ mod tests {
     fn a_secret_of_several_lines_is_masked_line_by_line() {
         let masked = mask("BEGIN\nmade0up1line2\nEND", "1 BEGIN\n2 made0up1line2\n");
         assert_eq!(masked, "1 BEGIN\n2 *************\n");
+    }
+
+    #[test]
+    fn a_value_of_an_env_file_is_also_masked_as_a_library_reads_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let text = "export\tA_PASS=made-up-1\r\nB_PASS=ma$de_up2\r\nC_PASS=\"made\r\nup-3\"\r\nD_PASS=$NOT_SET";
+        std::fs::write(&file, text).unwrap();
+        let mut registry = Registry::default();
+        registry.add_env_file(file.path());
+        let masked = registry.mask("made-up-1 ma$de_up2 made\nup-3 $NOT_SET");
+        assert_eq!(masked, "********* ********* ****\n**** $NOT_SET");
+    }
+
+    #[test]
+    fn a_secret_that_equals_a_word_of_the_results_leaves_them_intact() {
+        for word in ["duration_ms", "not_checked", "transactions", "warm-up", "python3"] {
+            assert_eq!(mask(word, word), word);
+        }
     }
 }
