@@ -70,6 +70,8 @@ fn time(text: &str) -> Result<i64, String> {
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
     let run = RunDirectory::open(&results::artifact::complete_copy(&arguments.run))
         .map_err(Failure::usage)?;
+    // Operations are masked with the secrets that the run had.
+    results::artifact::Screen::new(run.path()).map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
     let history = match read_history(&run.history()) {
         Err(error) if run.events().exists() => {

@@ -68,8 +68,9 @@ pub(crate) struct ReplayArguments {
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     let origin = if arguments.exact.exact { Origin::Recorded } else { Origin::Live };
-    arguments.result.report(
+    arguments.result.report_with_runs(
         "replay",
+        &arguments.runs,
         arguments.snapshot.after(origin, |reporter| {
             Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?
                 .replay(arguments, reporter)

@@ -54,7 +54,7 @@ fn report_history(
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let directory = reproduction.directory()?;
-    let plan = reproduction.plan()?;
+    let plan = reproduction.recorded_plan()?;
     if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
     {
         let command = one_line(&command.to_string(), 2_000);

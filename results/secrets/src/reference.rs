@@ -45,7 +45,8 @@ impl Reference {
         Registry::update(|registry| {
             let file = self.file.as_ref().and_then(|it| registry.add_env_file(&directory.join(it)));
             let default_file = std::path::absolute(directory.join(".env")).ok();
-            let index = [file, None, default_file].iter().find_map(|file| {
+            let sources = [file, None, default_file, registry.callers_file.clone()];
+            let index = sources.iter().find_map(|file| {
                 let index = registry.definition(&self.name, file.as_deref())?;
                 (!registry.variables[index].value.is_empty()).then_some(index)
             })?;

@@ -9,7 +9,8 @@ use crate::env_file;
 use crate::needle::Needle;
 
 static REGISTRY: LazyLock<RwLock<Arc<Registry>>> = LazyLock::new(|| {
-    let mut registry = Registry::default();
+    let callers_file = std::path::absolute(".env").ok();
+    let mut registry = Registry { callers_file, ..Registry::default() };
     registry.public_names.extend(std::env::current_dir().map(|it| it.display().to_string()));
     for (name, value) in std::env::vars_os() {
         registry.add_variable(&name.to_string_lossy(), &value.to_string_lossy(), None);
@@ -21,6 +22,8 @@ static REGISTRY: LazyLock<RwLock<Arc<Registry>>> = LazyLock::new(|| {
 pub(crate) struct Registry {
     /// The environment, and then each env file.
     pub(crate) variables: Vec<Variable>,
+    /// The `.env` of the directory in which the process started. A replay may enter another.
+    pub(crate) callers_file: Option<PathBuf>,
     pub(crate) needles: Vec<Needle>,
     /// For each byte, the indices of the needles whose matches can begin with it.
     by_first_byte: Vec<Vec<usize>>,

@@ -61,3 +61,8 @@ pub fn complete_copy(run: &Path) -> PathBuf {
     let copy = Inventory::load(run).ok().and_then(|it| it.complete_copy);
     copy.filter(|it| it.is_dir()).unwrap_or_else(|| run.to_owned())
 }
+
+/// Whether files were moved out of `run`.
+pub fn has_withheld_files(run: &Path) -> bool {
+    Inventory::load(run).is_ok_and(|it| it.complete_copy.is_some())
+}

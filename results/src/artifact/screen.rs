@@ -72,6 +72,14 @@ fn search(path: &Path) -> io::Result<Option<String>> {
     if !path.is_dir() {
         return secrets::find_in_file(path);
     }
+    for entry in path.read_dir()? {
+        let entry = entry?;
+        let target = entry.path().read_link().unwrap_or_default();
+        let names = format!("{}\n{}", entry.file_name().display(), target.display());
+        if let Some(secret) = secrets::find(&names) {
+            return Ok(Some(secret));
+        }
+    }
     entries(path)?.iter().find_map(|it| search(it).transpose()).transpose()
 }
 

@@ -53,7 +53,10 @@ fn withhold_from_run(run: &Path, private: Option<&Path>) -> io::Result<Vec<Withh
     }
     if let Some(private) = private.filter(|_| !withheld.is_empty()) {
         transfer(["cp", "-aT"], run, private)?;
-        screen.inventory.complete_copy = Some(private.canonicalize()?);
+        // Only the first copy has the files that an earlier call has moved.
+        if !screen.inventory.complete_copy.as_deref().is_some_and(Path::is_dir) {
+            screen.inventory.complete_copy = Some(private.canonicalize()?);
+        }
         screen.inventory.save(run)?;
     }
     Ok(withheld)

@@ -245,7 +245,7 @@ impl<'h> RunEvents<'h> {
 }
 
 /// Returns the directory in which the run in `run` was started.
-pub(crate) fn working_directory(run: &Path) -> Option<PathBuf> {
+pub fn working_directory(run: &Path) -> Option<PathBuf> {
     let line = LogReader::open(&RunDirectory::open(run).ok()?.events()).ok()??.next()?.ok()?;
     let record: Record = serde_json::from_str(&line.text).ok()?;
     (record.kind == EventKind::Header).then(|| record.text.into())

@@ -60,7 +60,7 @@ pub(super) fn draw(history: &History, findings: &[Finding], directory: &Path) ->
             drawn += 1;
             let file =
                 directory.join(format!("{drawn}-{}.svg", anomaly.name.replace([' ', '/'], "-")));
-            std::fs::write(&file, picture)
+            std::fs::write(&file, secrets::mask(&picture))
                 .with_context(|| format!("failed to write {}", file.display()))?;
         }
     }

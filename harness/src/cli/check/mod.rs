@@ -282,7 +282,7 @@ fn findings(
         return Ok(findings);
     }
     if let Some(run) = run {
-        return run.recheck(&run.plan()?, history, arguments.run_checkers, &terms.budget);
+        return run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget);
     }
     let checkers = checker::for_history(history, terms);
     if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Promise::Bank.name()) {

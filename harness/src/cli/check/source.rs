@@ -50,6 +50,7 @@ impl Source {
 
     fn of_schism(path: &Path) -> Result<Source, Failure> {
         let run = Reproduction::open(path, Unpack::Temporarily)?;
+        run.screen()?;
         let history = run.directory()?.history();
         Ok(Source { run: Some(run), ..Source::file(history) })
     }

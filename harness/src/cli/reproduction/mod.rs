@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use crash::{SavedState, SubjectSpec};
+use results::artifact::complete_copy;
 use results::{Bundle, RunDirectory, shell_word};
 use tempfile::TempDir;
 
@@ -43,6 +44,17 @@ enum Kind {
 /// Restores the current directory when dropped.
 pub(super) struct Entered(PathBuf);
 
+impl Entered {
+    fn new(directory: &Path) -> Result<Entered, Failure> {
+        let previous = env::current_dir().map_err(Failure::usage)?;
+        env::set_current_dir(directory)
+            .with_context(|| format!("failed to enter {}", directory.display()))
+            .map_err(Failure::usage)?;
+        secrets::add_env_file(".env".as_ref());
+        Ok(Entered(previous))
+    }
+}
+
 impl Drop for Entered {
     fn drop(&mut self) {
         let _ = env::set_current_dir(&self.0);
@@ -71,6 +83,16 @@ impl Reproduction {
         let _entered = self.enter()?;
         let file = self.plan_file();
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
+    }
+
+    /// Returns the plan for checking its history. Relative paths may also start where the run did.
+    pub(super) fn recorded_plan(&self) -> Result<Plan, Failure> {
+        self.plan().or_else(|failure| {
+            let original = results::events::working_directory(&self.path);
+            let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
+            let _entered = Entered::new(&original)?;
+            read_plan(&self.plan_file())
+        })
     }
 
     pub(super) fn is_bundled(&self) -> bool {
@@ -121,7 +143,9 @@ impl Reproduction {
     /// Returns the directory in which its commands run, unless that is the current one.
     pub(super) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
-            (None, Kind::CrashState(Some(state))) if state.directory == self.path => {
+            (None, Kind::CrashState(Some(state)))
+                if complete_copy(&state.directory) == self.path =>
+            {
                 Some(state.working_directory.as_path()).filter(|it| it.is_dir())
             }
             (bundle, _) => bundle.as_deref(),
@@ -138,12 +162,7 @@ impl Reproduction {
 
     /// Changes to its working directory. Paths from the command line must be resolved before.
     pub(super) fn enter(&self) -> Result<Option<Entered>, Failure> {
-        let Some(directory) = self.working_directory() else { return Ok(None) };
-        let previous = env::current_dir().map_err(Failure::usage)?;
-        env::set_current_dir(directory)
-            .with_context(|| format!("failed to enter {}", directory.display()))
-            .map_err(Failure::usage)?;
-        Ok(Some(Entered(previous)))
+        self.working_directory().map(Entered::new).transpose()
     }
 }
 

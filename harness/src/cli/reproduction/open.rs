@@ -27,6 +27,7 @@ impl Reproduction {
         Bundle::is_archive(path)
             || Bundle::recorded_in(path).is_some()
             || SavedState::is_in(path)
+            || results::artifact::has_withheld_files(path)
             || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
     }
 

@@ -12,10 +12,12 @@ use crate::plan::Plan;
 use crate::run::judge;
 
 impl Reproduction {
-    /// Returns the saved violation of a crash state of commands, or of a bundle whose history was withheld.
+    /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.
     pub(in crate::cli) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
-        let may_lack_it = matches!(self.kind, Kind::CrashState(_)) || self.is_bundled();
+        let may_lack_it = matches!(self.kind, Kind::CrashState(_))
+            || self.is_bundled()
+            || results::artifact::has_withheld_files(&self.path);
         (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
             .then(|| self.saved_result())
     }

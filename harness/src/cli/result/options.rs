@@ -1,6 +1,6 @@
 //! The options that every command with a verdict takes.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
@@ -46,12 +46,22 @@ impl ResultOptions {
         command: &str,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
+        self.report_with_runs(command, &default_runs(), work)
+    }
+
+    /// Like `report`, but keeps withheld files below `runs`.
+    pub(crate) fn report_with_runs(
+        &self,
+        command: &str,
+        runs: &Path,
+        work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
+    ) -> Result<u8, Failure> {
         let report = || {
             // The command that has started this process reports for it.
             let is_silent = is_child() && *self == ResultOptions::default();
             let mut reporter = Reporter::start(command, self, is_silent)?;
             // The work may change the working directory.
-            let runs = std::path::absolute(default_runs()).unwrap_or_else(|_| default_runs());
+            let runs = std::path::absolute(runs).unwrap_or_else(|_| runs.to_owned());
             let ended = work(&mut reporter);
             if is_silent {
                 return ended;

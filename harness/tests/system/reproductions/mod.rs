@@ -4,6 +4,7 @@ mod bundles;
 pub(crate) mod matrix;
 pub(crate) mod producers;
 mod saved_verdicts;
+mod withheld;
 
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
