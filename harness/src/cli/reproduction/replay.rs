@@ -11,9 +11,15 @@ use crate::cli::result::Reporter;
 use crate::cli::{Failure, exit_code, print_error, recording, say, style};
 use crate::trials::executor::Executor;
 
-/// How a shell fails if it cannot execute or find a program.
-const NOT_STARTED: [&str; 4] =
-    ["exit status: 126", "exit status: 127", "with code 126", "with code 127"];
+/// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
+const NOT_STARTED: [&str; 6] = [
+    "exit status: 126",
+    "exit status: 127",
+    "with code 126",
+    "with code 127",
+    "sh: 0: cannot open",
+    "python3: can't open file",
+];
 
 impl Reproduction {
     pub(in crate::cli) fn replay(

@@ -51,6 +51,8 @@ fn a_withheld_crash_state_replays_in_its_own_directory() {
     here.write("check.sh", "true");
     let other = Workspace::empty();
     expect(other.command("replay").arg(here.path("results/crash-points/cause-1")), 0);
+    shell(&here, "rm check.sh");
+    here.schism("replay results/crash-points/cause-1", 2);
 }
 
 #[test]
