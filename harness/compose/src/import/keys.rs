@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{entries, items, text, types, words};
+use super::{entries, items, text, type_check, words};
 
 const APPLIED: &str = "cap_add command configs container_name depends_on deploy domainname entrypoint environment expose \
     extra_hosts healthcheck hostname image links networks ports post_start restart scale secrets stdin_open stop_grace_period \
@@ -60,7 +60,7 @@ pub(crate) fn refusal(config: &Value, keys: &Value) -> Option<String> {
     if is_set(&keys["deploy"]["resources"]["reservations"]["devices"]) {
         return outside("deploy.resources.reservations.devices");
     }
-    types::mismatch(config, keys)
+    type_check::mismatch(config, keys)
         .or_else(|| refused_network(config, keys))
         .or_else(|| items(&keys["volumes"]).iter().find_map(|it| refused_mount(config, it)))
 }

@@ -6,7 +6,7 @@ pub(crate) mod keys;
 mod network;
 #[cfg(test)]
 mod tests;
-mod types;
+mod type_check;
 mod volumes;
 
 use std::collections::BTreeMap;
