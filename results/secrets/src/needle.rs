@@ -40,8 +40,15 @@ impl Needle {
             .filter(|_| self.value.bytes().any(|it| it.is_ascii_alphanumeric()));
         let literal = || rest.starts_with(self.value.as_bytes()).then_some(self.value.len());
         let range = start..start + escaped.or_else(literal)?;
-        (!self.is_trivial || is_labelled(text, &range, &self.name)).then_some(range)
+        let is_secret = !self.is_trivial || is_labelled(text, &range, &self.name);
+        (is_secret && !is_field_name(text, &range)).then_some(range)
     }
+}
+
+/// Whether the match is a JSON key in snake case, such as the value of `SORT_KEY`. Results must stay readable.
+fn is_field_name(text: &[u8], range: &Range<usize>) -> bool {
+    text[range.clone()].iter().all(|it| it.is_ascii_lowercase() || *it == b'_')
+        && text[range.end..].starts_with(b"\":")
 }
 
 fn escaped_length(value: &str, text: &[u8]) -> Option<usize> {
