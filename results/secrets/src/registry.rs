@@ -261,6 +261,9 @@ mod tests {
         for word in ["duration_ms", "not_checked", "transactions", "warm-up", "python3"] {
             assert_eq!(mask(word, word), word);
         }
-        assert_eq!(mask("exit_code", r#"{"exit_code": "exit_code"}"#), r#"{"exit_code": "*********"}"#);
+        assert_eq!(
+            mask("exit_code", r#"{"exit_code": "exit_code"}"#),
+            r#"{"exit_code": "*********"}"#
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod exporting;
+mod history_result;
 mod keeping;
 mod names;
 mod reading;
@@ -11,13 +12,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use checker::{FaultWindow, Finding, Format, History, HistoryError, Promise, Terms, Verdict};
+use checker::{Finding, Format, History, HistoryError, Promise, Terms, Verdict};
 use clap::Args;
+use results::known::KnownOutcome;
 use results::printable::one_line;
 use results::{RunDirectory, RunInfo};
-use serde::Serialize;
 
 pub(crate) use self::arguments::CheckArguments;
+use self::history_result::HistoryResult;
 use self::reading::Reading;
 use self::source::Source;
 use super::reproduction::Reproduction;
@@ -113,58 +115,8 @@ fn check_all(arguments: &CheckArguments, reporter: &mut Reporter) -> Result<u8, 
     Ok(exit_code(Verdict::worst(all.iter().map(|judged| judged.verdict))))
 }
 
-/// The result for one history, as `--json` prints it.
-#[derive(Serialize)]
-struct Judged<'a> {
-    history: &'a Path,
-    verdict: Verdict,
-    findings: Vec<Finding>,
-    /// The faults that the history names.
-    #[serde(skip)]
-    faults: Vec<FaultWindow>,
-    /// The limits that a run has recorded.
-    #[serde(skip)]
-    not_checked: Vec<String>,
-    /// What was repaired or skipped in its file.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
-    /// Why the history was not judged.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<String>,
-}
-
-impl Judged<'_> {
-    fn of(history: &Path, verdict: Verdict, warnings: Vec<String>) -> Judged<'_> {
-        let (findings, faults) = (Vec::new(), Vec::new());
-        Judged {
-            history,
-            verdict,
-            findings,
-            faults,
-            not_checked: Vec::new(),
-            warnings,
-            error: None,
-        }
-    }
-
-    fn add_to(&self, reporter: &mut Reporter) {
-        // An unread file is no case, because no retry could clear that.
-        if let Some(error) = &self.error {
-            let call = &mut reporter.recorder.call;
-            let errors = call.error.take().into_iter().chain([secrets::mask(error)]);
-            call.error = Some(itertools::join(errors, "; "));
-            return;
-        }
-        let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
-        case.explain_findings(&self.findings);
-        reporter.collect(&self.findings, None, false);
-        case.scope.not_checked.extend(self.not_checked.iter().cloned());
-        reporter.add(case);
-    }
-}
-
 /// Prints `failure`, and returns the result for a history that was not judged because of it.
-fn unread<'a>(path: &'a Path, failure: &Failure) -> Judged<'a> {
+fn unread<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
     let told = failure.to_string();
     // The error for a history quotes it, while that for a plan has several lines of its own.
     if failure.error.is::<HistoryError>() {
@@ -173,16 +125,16 @@ fn unread<'a>(path: &'a Path, failure: &Failure) -> Judged<'a> {
         print_error(&told);
     }
     let error = told.strip_prefix("error: ").unwrap_or(&told).to_owned();
-    Judged { error: Some(error), ..Judged::of(path, Verdict::Unknown, Vec::new()) }
+    HistoryResult { error: Some(error), ..HistoryResult::of(path, Verdict::Unknown, Vec::new()) }
 }
 
-fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a>, Failure> {
+fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<HistoryResult<'a>, Failure> {
     let source = Source::at(path).map_err(Failure::usage)?;
     if !arguments.needs_history()
         && let Some(findings) = source.run.as_ref().and_then(Reproduction::findings_without_history)
     {
         let verdict = worst(&findings);
-        return Ok(Judged { findings, ..Judged::of(path, verdict, Vec::new()) });
+        return Ok(HistoryResult { findings, ..HistoryResult::of(path, verdict, Vec::new()) });
     }
     if let Some(export) = &arguments.export {
         ensure_not_overwritten(&source, export).map_err(Failure::usage)?;
@@ -202,7 +154,7 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
         let (promise, verdict) =
             keeping::verified(&reading.history, certificate).map_err(Failure::usage)?;
         say(&format!("The certificate is verified: {} is {verdict} ({promise}).", path.display()))?;
-        return Ok(Judged::of(path, verdict, warnings));
+        return Ok(HistoryResult::of(path, verdict, warnings));
     }
     let (began, budget) = (Instant::now(), arguments.judge.start());
     let terms = arguments.terms(budget.budget());
@@ -234,7 +186,16 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<Judged<'a
     }
     let faults = reading.history.faults();
     let not_checked = results::batch::Scope::gaps_in(&reading.history);
-    Ok(Judged { findings, faults, not_checked, ..Judged::of(path, verdict, warnings) })
+    let plan = source.run.as_ref().and_then(|run| run.recorded_plan().ok());
+    let known =
+        plan.and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &findings, false));
+    Ok(HistoryResult {
+        findings,
+        faults,
+        not_checked,
+        known,
+        ..HistoryResult::of(path, verdict, warnings)
+    })
 }
 
 fn worst(findings: &[Finding]) -> Verdict {
