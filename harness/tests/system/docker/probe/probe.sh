@@ -13,7 +13,9 @@ hostname >>/seen/order
         done
     fi
     find /data /mnt /scratch /run/secrets | sort
-    cat /run/secrets/key /mnt/settings
+    # A secret itself would be masked in the log.
+    cksum /run/secrets/key
+    cat /mnt/settings
     ls /sys/class/net
     for habit in ': >/data/new' ': >/data/inner/new' 'cat /mnt/file && : >>/mnt/file' ': >/dev/shm/new' \
         ': >>/proc/1/fd/1' 'id app' 'hostname -i | grep ^10.213.7' 'grep outside /etc/hosts' 'cat /etc/resolv.conf' \
