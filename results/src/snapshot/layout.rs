@@ -93,9 +93,8 @@ impl Datatype {
             (Datatype::Revisions, "write" | "delete") | (_, "acquire" | "renew" | "release") => {
                 [FIELDS, Literal]
             }
-            (Datatype::Transactions, _) if is_nested => [Layout::STEPS; 2],
+            (Datatype::Transactions, _) | (_, "send" | "poll") if is_nested => [Layout::STEPS; 2],
             (_, "txn") => [Layout::STEPS; 2],
-            (_, "send" | "poll") if is_nested => [Layout::STEPS; 2],
             (_, "send") => [Opaque, Literal],
             (_, "poll" | "watch") => [Literal, Layout::RECORDS],
             (_, "read-at") => [Literal, Opaque],

@@ -78,8 +78,8 @@ mod tests {
 
     #[test]
     fn the_last_pass_has_exactly_the_requested_depth() {
-        assert_eq!(Vec::from_iter(depths(2, 50)), [2, 8, 32, 50]);
-        assert_eq!(Vec::from_iter(depths(8, 3)), [3]);
+        assert_eq!(depths(2, 50).collect::<Vec<_>>(), [2, 8, 32, 50]);
+        assert_eq!(depths(8, 3).collect::<Vec<_>>(), [3]);
         assert_eq!(depths(1, usize::MAX).last(), Some(usize::MAX));
     }
 }
