@@ -33,7 +33,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("results", &["checker", "logs", "secrets", "yaml"]),
     ("harness/sandbox", &["vfs"]),
     ("harness/compose", &["sandbox", "secrets"]),
-    ("harness/crash", &["checker", "logs", "results", "sandbox", "secrets", "yaml"]),
+    ("harness/crash", &["checker", "logs", "results", "sandbox", "yaml"]),
     ("harness/vm", &["checker", "logs", "results", "sandbox", "secrets"]),
     (
         "harness",
