@@ -1,9 +1,13 @@
 //! Enters the place where the nodes of a plan run, and tells the user what that means.
 
-use std::process::{Command, Stdio};
+use std::io::{self, PipeReader};
+use std::mem::ManuallyDrop;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools as _;
+use rustix::fs::{OFlags, fcntl_setfl};
 use sandbox::image::Image;
 
 use super::{Failure, print_error};
@@ -13,6 +17,10 @@ use crate::plan::Plan;
 use crate::plan::references::require_secrets;
 use crate::plan::suite::Suite;
 use crate::plan::targets::TargetSpec;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// More than a pipe holds.
+const LINES_PER_POLL_MAX: usize = 100_000;
 
 /// Refuses missing secrets, a tier for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
@@ -60,17 +68,34 @@ fn build(suite: &Suite) -> anyhow::Result<()> {
     let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
     let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
     print_error(&format!("build   {}", target.build.iter().map(results::shell_word).join(" ")));
-    let (messages, output) = logs::Forwarder::start()?;
-    let status = Command::new(program)
+    let (messages, output) = io::pipe()?;
+    let child = Command::new(program)
         .args(arguments)
         .stdin(Stdio::null())
         .stdout(output.try_clone()?)
         .stderr(output)
-        .status();
-    messages.drain();
-    let status = status.with_context(|| format!("failed to start `{program}` for `build`"))?;
+        .spawn()
+        .with_context(|| format!("failed to start `{program}` for `build`"))?;
+    let status = forward_until_exit(child, messages)?;
     ensure!(status.success(), "the target's `build` command failed ({status})");
     Ok(())
+}
+
+/// Prints the `messages` of `child`. A thread for that would keep this process out of its sandbox.
+fn forward_until_exit(mut child: Child, messages: PipeReader) -> io::Result<ExitStatus> {
+    fcntl_setfl(&messages, OFlags::NONBLOCK)?;
+    // A build may leave a daemon, which a closed pipe would kill.
+    let mut lines = ManuallyDrop::new(logs::LogReader::new(messages));
+    loop {
+        let status = child.try_wait()?;
+        for line in lines.by_ref().map_while(Result::ok).take(LINES_PER_POLL_MAX) {
+            print_error(&logs::escape::for_log(&line.text, false));
+        }
+        match status {
+            Some(status) => return Ok(status),
+            None => std::thread::sleep(POLL_INTERVAL),
+        }
+    }
 }
 
 /// Checks that the client can start, and unpacks images while Docker is within reach.

@@ -40,6 +40,17 @@ fn a_failed_build_ends_the_run_without_a_verdict() {
     assert_has(&here.schism("run built.yaml", 255).err, "42 errors");
 }
 
+#[test]
+#[ignore = "slow tier"]
+fn a_build_may_leave_a_daemon_that_holds_its_output() {
+    require::namespaces();
+    let here = Workspace::new();
+    let target =
+        "cluster:\n  target: { like: schism, build: [sh, -c, 'sleep 2 & echo $((6 * 7)) ok'] }";
+    here.write("built.yaml", &here.read("good.yaml").replace("cluster:", target));
+    assert_has(&here.schism("run built.yaml", 0).err, "42 ok");
+}
+
 /// Runs the project as generated, with the tutorial's bug, and with a server that answers some reads
 /// with errors or with junk.
 fn assert_project_works(language: &str, compiler: &str) {
