@@ -66,7 +66,11 @@ fn a_known_anomaly_does_not_hide_a_later_one_on_its_key() {
 #[test]
 fn whatever_is_undecided_beside_a_known_failure_stays_unknown() {
     let script = format!("{STALE}; a:2 frobnicate 1 > 1");
-    assert_eq!(registers(&script, "anomaly: stale read").0.conclusion, Unknown);
+    let (known, findings) = registers(&script, "anomaly: stale read");
+    assert_eq!(known.conclusion, Unknown);
+    // The undecided key also counts where no second check has reported it.
+    let known = KnownOutcome::of_run(&[entry("anomaly: stale read")], &findings[..1], false);
+    assert_eq!(known.unwrap().conclusion, Unknown);
     assert_eq!(
         registers(&script, "anomaly: stale read, allow-unknown: linearizability").0.conclusion,
         Valid
