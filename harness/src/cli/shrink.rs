@@ -85,8 +85,9 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let Smallest { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
-    let (told, faults) = (told(&plan), faults_of(&plan));
-    say(&format!("{kind}: {told}, {faults}, in {:.0?}", begun.elapsed()))?;
+    let size = told(&plan);
+    let faults = faults_of(&plan);
+    say(&format!("{kind}: {size}, {faults}, in {:.0?}", begun.elapsed()))?;
     say(&format!("Fails   in {rate}"))?;
     say(&format!("Plan    {}", out.display()))?;
     let repeat =
@@ -101,6 +102,6 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     }
     // The case is the search, which has succeeded.
     let case = reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::Valid);
-    reporter.add(Run { details: format!("{told}, {faults}; fails in {rate}"), repeat, ..case });
+    reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
     Ok(0)
 }

@@ -93,30 +93,30 @@ impl QuiescePhase<'_, '_> {
         wait: impl AsyncFn(&mut Self, Duration) -> Result<Option<String>>,
     ) -> Result<Option<String>> {
         let phase = self.run.plan.suite.phases.quiesce;
-        let (mut patience, mut granted) = (phase, Duration::ZERO);
+        let (mut timeout, mut granted) = (phase, Duration::ZERO);
         loop {
             let before = self.supervisor.cluster.waits();
-            let Some(why) = wait(self, patience).await? else { return Ok(None) };
+            let Some(why) = wait(self, timeout).await? else { return Ok(None) };
             let waited = longest_wait(&before, &self.supervisor.cluster.waits());
             let Some(more) = extension(phase, granted, waited) else { return Ok(Some(why)) };
             self.run
                 .progress
                 .note(&format!("the machine is busy, so the nodes get {more:.0?} more"));
-            (patience, granted) = (more, granted + more);
+            (timeout, granted) = (more, granted + more);
         }
     }
 
-    /// Returns why the replicas are not at rest after `patience`, or `None` as soon as they are.
-    async fn await_rest(&mut self, patience: Duration) -> Result<Option<String>> {
-        let deadline = Instant::now() + patience;
+    /// Returns why the replicas are not at rest after `timeout`, or `None` as soon as they are.
+    async fn await_rest(&mut self, timeout: Duration) -> Result<Option<String>> {
+        let deadline = Instant::now() + timeout;
         self.supervisor.await_failover(deadline).await?;
         let mut unrest = self.supervisor.settle_members(deadline).await?;
         if unrest.is_none() {
-            unrest = quiesce(&self.supervisor.cluster.probes(), patience, SETTLE).await.err();
+            unrest = quiesce(&self.supervisor.cluster.probes(), timeout, SETTLE).await.err();
         }
         if unrest.is_none() && !self.has_digests().await {
             let history = self.run.recorder.history()?;
-            let result = self.run.clients.await_equal_copies(&history, patience).await;
+            let result = self.run.clients.await_equal_copies(&history, timeout).await;
             self.has_compared = result == Ok(true);
             unrest = result.err();
         }

@@ -9,7 +9,7 @@ use super::inventory::Inventory;
 use super::layout::{entries, is_evidence, is_masked, parts};
 use crate::events::working_directory;
 
-/// What is known about the secrets of a run.
+/// Finds the secrets of a run in its files.
 pub struct Screen {
     run: PathBuf,
     pub(super) inventory: Inventory,

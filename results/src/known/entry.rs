@@ -66,7 +66,7 @@ fn one_or_many<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>
 pub struct EntryError {
     /// The key with the mistake.
     pub key: &'static str,
-    /// What is wrong, and how to correct it.
+    /// Describes the error and how to correct it.
     pub message: String,
 }
 

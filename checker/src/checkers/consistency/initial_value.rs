@@ -301,9 +301,9 @@ impl UnknownInitial {
         if !refuted.is_empty() {
             again = self.0.check(&Guess::applied(&kept, history));
         }
-        let told = Guess::describe(&kept, ledger);
+        let description = Guess::describe(&kept, ledger);
         let verdict = again.verdict.max(Verdict::Unknown);
-        let summary = format!("{told}; then {}", again.summary);
+        let summary = format!("{description}; then {}", again.summary);
         (Finding { verdict, summary, ..again }, kept)
     }
 }
