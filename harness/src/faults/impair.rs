@@ -29,7 +29,7 @@ fault_options! {
         /// A delay of 50 ± 10 ms, or one packet in five lost.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub like: Option<Preset>,
-        /// Or these impairments; absent ones have no effect. `delay` and `jitter` are durations, `rate` is in bits
+        /// Or these impairments; absent ones have no effect. `delay`, `jitter` and `tail` are durations, `rate` is in bits
         /// per second, and the others are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
@@ -129,8 +129,8 @@ impl Fault for Impair {
         }
         // A packet that is still under way when the fault ends does not count as delayed, so the
         // fault must last longer than the delay.
-        let Impairment { delay, jitter, .. } = spec.impairment();
-        if (delay + jitter) * 2 > spec.lasting {
+        let Impairment { delay, jitter, tail, .. } = spec.impairment();
+        if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";
             return Err(Mistake::at(&below("lasting"), message));
         }

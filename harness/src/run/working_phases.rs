@@ -101,6 +101,9 @@ pub(super) async fn run_timeline(
     }
     open.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
     machine.record(delays.finish().await?, recorder)?;
+    if let Some(lan) = plan.suite.lan() {
+        fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
+    }
     if let Some(wan) = plan.suite.wan() {
         recorder.note(&fault::measure_wan(&wan, &supervisor.cluster.links().carried())?)?;
     }

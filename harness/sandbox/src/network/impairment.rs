@@ -10,6 +10,10 @@
 //! { delay: 20ms, jitter: 5ms, loss: 0.01 }
 //! ```
 //!
+//! Because packets keep their order, jitter delays them more on a busy link. A `tail` does not: the
+//! link delivers in bursts, at the times of a Poisson process. The wait for the next burst is
+//! memoryless, so it is exponential for every packet, at any load.
+//!
 //! Source: tc-netem(8); the presets are those of Jepsen's `jepsen.net`.
 
 use std::fmt;
@@ -40,6 +44,10 @@ pub struct Impairment {
     #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
     #[schemars(with = "DurationText")]
     pub jitter: Duration,
+    /// Mean of a further, exponentially distributed delay. An alternative to `jitter`.
+    #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
+    #[schemars(with = "DurationText")]
+    pub tail: Duration,
     /// Fraction of packets that are lost, from 0 to 1.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
@@ -101,6 +109,7 @@ impl Impairment {
         Impairment {
             delay: self.delay + other.delay,
             jitter: self.jitter + other.jitter,
+            tail: self.tail + other.tail,
             loss: either(self.loss, other.loss),
             duplicate: either(self.duplicate, other.duplicate),
             reorder: either(self.reorder, other.reorder),
@@ -118,6 +127,12 @@ impl Impairment {
         if self.jitter > self.delay {
             let why = format!("must be at most the delay, {:?}", self.delay);
             return refuse("jitter", why);
+        }
+        if self.tail > DELAY_MAX {
+            return refuse("tail", format!("must be at most {DELAY_MAX:?}, not {:?}", self.tail));
+        }
+        if !self.tail.is_zero() && (self.delay.is_zero() || !self.jitter.is_zero()) {
+            return refuse("tail", "needs a delay without jitter".to_owned());
         }
         for (part, probability) in self.probabilities() {
             if !(0.0..=1.0).contains(&probability) {
@@ -140,6 +155,11 @@ impl Impairment {
         }
     }
 
+    /// Returns the wait for the link's next burst. *Requires* a random `quantile` in `0.0..1.0`.
+    pub(crate) fn tail_at(&self, quantile: f64) -> Duration {
+        self.tail.mul_f64((1.0 - quantile).recip().ln())
+    }
+
     fn probabilities(&self) -> [(&'static str, f64); 4] {
         [
             ("loss", self.loss),
@@ -158,6 +178,9 @@ impl fmt::Display for Impairment {
             let jitter = Some(self.jitter).filter(|jitter| !jitter.is_zero());
             let jitter = jitter.map(|jitter| format!(" ± {}", in_units(jitter)));
             words.push(in_units(self.delay) + &jitter.unwrap_or_default());
+        }
+        if !self.tail.is_zero() {
+            words.push(format!("tail of {}", in_units(self.tail)));
         }
         let done = ["lost", "duplicated", "reordered", "corrupted"];
         for ((_, probability), done) in self.probabilities().into_iter().zip(done) {
@@ -232,6 +255,8 @@ mod tests {
             "jitter: must be at most the delay, 5ms"
         );
         assert_eq!(refusal("{ loss: 20 }"), "loss: must be a fraction from 0 to 1, not 20");
+        assert!(refusal("{ tail: 1ms }").starts_with("tail: "));
+        assert!(refusal("{ delay: 2ms, jitter: 1ms, tail: 1ms }").starts_with("tail: "));
         assert!(refusal("{ corrupt: .nan }").starts_with("corrupt: "));
         assert!(refusal("{ reorder: 0.1 }").starts_with("reorder: needs a delay"));
         assert!(refusal("{ rate: 0 }").starts_with("rate: must be at least 1000 bits per second"));

@@ -100,9 +100,9 @@ impl Network {
                     its own; `schism doctor` says what is missing"
             );
         }
-        if let Some(how) = &plan.suite.cluster.wan {
-            let visible = relays::require_visible(how);
-            visible.context("cluster.wan is not supported with relays")?;
+        for (key, how) in plan.suite.cluster.permanent_impairments() {
+            let visible = relays::require_visible(&how);
+            visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for fault in &plan.faults {
             ensure!(

@@ -15,6 +15,8 @@ use crate::plan::impairment::Impairment;
 pub(crate) struct NetworkFaults {
     /// The impairment of links between data centres, which no fault ends.
     pub(crate) wan: Option<Impaired>,
+    /// The permanent impairment of all links.
+    pub(crate) lan: Option<Impaired>,
     pub(crate) cuts: BTreeMap<u64, Grudge>,
     pub(crate) impaired: BTreeMap<u64, Impaired>,
     pub(crate) holds: BTreeMap<u64, Grudge>,
@@ -36,7 +38,7 @@ impl NetworkFaults {
     /// Returns the impairment of each impaired link.
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
-        for Impaired { links: which, how } in self.wan.iter().chain(self.impaired.values()) {
+        for Impaired { links: which, how } in self.wan.iter().chain(&self.lan).chain(self.impaired.values()) {
             for (from, to) in which.pairs() {
                 let link = links.entry((from.to_owned(), to.to_owned())).or_default();
                 *link = link.and(*how);

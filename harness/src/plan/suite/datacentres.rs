@@ -14,6 +14,7 @@ use super::{ClusterSpec, Mistake, Placement, Step, Suite, known_nodes, steps};
 use crate::plan::configuration::Site;
 use crate::plan::fault::{Impaired, validate_impairment};
 use crate::plan::grudge::Grudge;
+use crate::plan::impairment::Impairment;
 
 /// Nodes, by the name of the data centre or rack that they are in.
 pub type Places = BTreeMap<String, Vec<String>>;
@@ -52,9 +53,19 @@ impl Suite {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
         Some(Impaired { links: Grudge::split(&centres), how: self.cluster.wan? })
     }
+
+    /// Returns all links between nodes with their permanent impairment, if they have one.
+    pub(crate) fn lan(&self) -> Option<Impaired> {
+        self.cluster.lan.map(|how| Impaired { links: Grudge::shatter(&self.node_names()), how })
+    }
 }
 
 impl ClusterSpec {
+    /// Returns the impairments that last for the whole run, with their keys.
+    pub(crate) fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
+        [("wan", self.wan), ("lan", self.lan)].into_iter().filter_map(|(key, how)| Some((key, how?)))
+    }
+
     /// Removes the last node, and its data centre if it was the last one there.
     pub(crate) fn remove_last_node(&mut self) {
         let last = format!("n{}", self.nodes);
@@ -81,13 +92,11 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         let message = format!("node `{node}` is in none of them");
         return Err(Mistake::at(steps!["cluster", "datacentres"], message));
     }
-    let Some(how) = &cluster.wan else { return Ok(()) };
-    let at = steps!["cluster", "wan"];
-    if cluster.datacentres.len() < 2 {
-        return Err(Mistake::at(at, "needs at least two data centres")
+    if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
+        return Err(Mistake::at(steps!["cluster", "wan"], "needs at least two data centres")
             .help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
-    validate_impairment(how, at)
+    cluster.permanent_impairments().try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.
@@ -169,6 +178,14 @@ mod tests {
         assert!(refused.contains("cluster.wan: needs at least two data centres"), "{refused}");
         let refused = suite(&format!("{CENTRES}  wan: {{ loss: 2 }}\n"));
         assert!(refused.expect_err("a mistake").contains("cluster.wan.loss: must be a fraction"));
+    }
+
+    #[test]
+    fn a_lan_impairs_every_link() {
+        let lan = suite("  lan: { delay: 5ms, tail: 2ms }\n").unwrap().lan().unwrap();
+        assert_eq!(lan.links.pairs().count(), 5 * 4);
+        let refused = suite("  lan: { tail: 2ms }\n").unwrap_err();
+        assert!(refused.contains("cluster.lan.tail: needs a delay"), "{refused}");
     }
 
     #[test]

@@ -186,9 +186,9 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         let mistake = Mistake::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
         return Err(mistake.help("either all nodes run on hosts, or none"));
     }
-    if suite.cluster.wan.is_some() {
+    if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
         return Err(Mistake::at(
-            steps!["cluster", "wan"],
+            steps!["cluster", key],
             "links between hosts cannot be impaired",
         ));
     }

@@ -215,6 +215,9 @@ pub struct ClusterSpec {
     /// Impairment of all links between data centres, active during the whole run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wan: Option<Impairment>,
+    /// Impairment of all links between nodes, active during the whole run. It adds to `wan`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lan: Option<Impairment>,
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Only the bundled store
     /// has them.
     #[serde(default)]

@@ -32,7 +32,7 @@ pub(crate) fn measure_links(
     }
 }
 
-/// Returns what links between data centres have carried since the start of the cluster.
+/// Returns what permanently impaired links have carried since the start of the cluster.
 ///
 /// *Errors*: if they were certainly better than the suite demands.
 pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Wan> {
@@ -40,7 +40,7 @@ pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Wan> {
     let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks(&wan.how, &sum) {
         bail!(
-            "links between data centres did not show the impairment {}: {}",
+            "the links did not show the impairment {}: {}",
             wan.how,
             json!(note)
         );

@@ -119,7 +119,12 @@ impl Line {
             self.entered
         } else {
             let delay = it.delay.saturating_sub(it.jitter) + it.jitter.mul_f64(2.0 * dice.jitter);
-            self.last_due = (self.entered + delay).max(self.last_due + sending);
+            let mut due = self.entered + delay;
+            // An earlier packet that still waits has drawn the time of the next burst.
+            if due > self.last_due {
+                due += it.tail_at(dice.jitter);
+            }
+            self.last_due = due.max(self.last_due + sending);
             self.last_due
         };
         let bits = bytes.saturating_sub(ETHERNET_BYTES) * 8;
@@ -175,6 +180,31 @@ mod tests {
 
     fn every_ms(count: u64) -> Vec<(Duration, usize)> {
         (0..count).map(|i| (ms(i), MTU)).collect()
+    }
+
+    #[test]
+    fn a_tail_is_exponential_at_any_load_and_keeps_the_order() {
+        let delay = Duration::from_millis(2);
+        let tail = Duration::from_millis(5);
+        let impairment = Impairment { delay, tail, ..Impairment::default() };
+        for gap in [tail / 5, tail * 20] {
+            let mut line = Line::default();
+            let mut random = <rand::rngs::ChaCha8Rng as rand::SeedableRng>::seed_from_u64(1);
+            let mut previous = Duration::ZERO;
+            let mut beyond_mean = 0;
+            for now in (0..50_000).map(|packet| gap * packet) {
+                let Fate::Passes(passage, None) = line.decide(&impairment, &mut random, now, 100)
+                else {
+                    panic!("the link only delays packets")
+                };
+                line.leave(1);
+                assert!(passage.due >= previous.max(now + delay));
+                previous = passage.due;
+                beyond_mean += u32::from(passage.due > now + delay + tail);
+            }
+            let share = f64::from(beyond_mean) / 50_000.0;
+            assert!((share - f64::exp(-1.0)).abs() < 0.03, "{share} at a gap of {gap:?}");
+        }
     }
 
     #[test]

@@ -63,6 +63,8 @@ struct BadLink {
     random: ChaCha8Rng,
     /// When everything sent before has entered the link.
     entered: Option<Instant>,
+    /// The latest burst of a link with a tail.
+    burst: Option<Instant>,
     carried: Carried,
 }
 
@@ -84,7 +86,7 @@ impl BadLinks {
         }
         for (pair, how) in impairments {
             let random = random(pair);
-            let link = BadLink { how, random, entered: None, carried: Carried::default() };
+            let link = BadLink { how, random, entered: None, burst: None, carried: Carried::default() };
             links.insert(pair, link);
         }
     }
@@ -121,9 +123,20 @@ impl BadLink {
         self.entered = Some(entered);
         let delay =
             delay.saturating_sub(jitter) + jitter.mul_f64(2.0 * self.random.random::<f64>());
+        let arrival = self.next_burst(entered + delay);
         let sent_again = (0..packets).map(|_| self.lose()).max().unwrap_or_default();
         self.carried.packets += packets as u64;
-        Passage { came: now, due: entered + delay + sent_again, packets: packets as u64 }
+        Passage { came: now, due: arrival + sent_again, packets: packets as u64 }
+    }
+
+    /// Returns when the link delivers a chunk that is `ready`.
+    fn next_burst(&mut self, ready: Instant) -> Instant {
+        if self.how.tail.is_zero() {
+            return ready;
+        }
+        let pending = self.burst.filter(|burst| *burst >= ready);
+        let burst = pending.unwrap_or_else(|| ready + self.how.tail_at(self.random.random()));
+        *self.burst.insert(burst)
     }
 
     /// Draws losses until a packet passes, and returns the time that the retransmissions take.
@@ -146,7 +159,7 @@ mod tests {
     }
 
     fn link(how: Impairment) -> BadLink {
-        BadLink { how, random: Seed(1).stream("link"), entered: None, carried: Carried::default() }
+        BadLink { how, random: Seed(1).stream("link"), entered: None, burst: None, carried: Carried::default() }
     }
 
     #[test]
