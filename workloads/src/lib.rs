@@ -66,6 +66,7 @@ pub mod trouble;
 mod variation;
 mod with_command;
 pub mod workload;
+mod write_once;
 
 pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};

@@ -27,6 +27,7 @@ use crate::promise::{Datatype, Promise, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::workload::Workload;
+use crate::write_once::WriteOnce;
 
 key_options! {
     RegisterOptions, "register", "Registers that are read, overwritten and deleted.",
@@ -52,6 +53,10 @@ key_options! {
     /// For the bundled store: whether values have a distant expiry time, and deletes make them expire.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     expiry: bool,
+    /// Whether each key is written once, and read once about `keys` operations after the
+    /// acknowledgement. The ratios and the limits per key then have no effect.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    write_once: bool,
 }
 
 impl RegisterOptions {
@@ -68,7 +73,7 @@ impl RegisterOptions {
     }
 
     fn has_deletes(&self) -> bool {
-        self.delete_ratio > 0.0 || self.lives > 1
+        !self.write_once && (self.delete_ratio > 0.0 || self.lives > 1)
     }
 
     fn can_violate(&self, property: Promise) -> bool {
@@ -87,6 +92,9 @@ impl Workload for RegisterOptions {
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let RegisterOptions { keyspace, keys, ops_per_key, lives, .. } = self;
+        if self.write_once {
+            return Box::new(WriteOnce::new(rng, keyspace, *keys as usize));
+        }
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key).with_lives(*lives);
         let RegisterOptions { infos_per_key, read_ratio, delete_ratio, .. } = *self;
         let infos_per_key = Some(infos_per_key);

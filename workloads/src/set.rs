@@ -55,6 +55,9 @@ key_options! {
     /// Where an add takes its context from. Only the bundled store has contexts.
     #[serde(skip_serializing_if = "options::is_default")]
     adds: Adds,
+    /// For the bundled store: whether a read of several siblings records their number as its `version`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    count_siblings: bool,
 }
 
 impl SetOptions {
@@ -96,7 +99,11 @@ impl Workload for SetOptions {
     }
 
     fn client_options(&self) -> ClientOptions {
-        ClientOptions { adds: self.adds, ..ClientOptions::default() }
+        ClientOptions {
+            adds: self.adds,
+            count_siblings: self.count_siblings,
+            ..ClientOptions::default()
+        }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

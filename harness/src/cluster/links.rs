@@ -35,7 +35,8 @@ pub(crate) struct HeldPackets {
 
 impl Links {
     pub(super) fn new(network: Network, suite: &Suite) -> Result<Links> {
-        let faults = NetworkFaults { wan: suite.wan(), lan: suite.lan(), ..NetworkFaults::default() };
+        let faults =
+            NetworkFaults { wan: suite.wan(), lan: suite.lan(), ..NetworkFaults::default() };
         let mut links = Links { network, faults, firewalls: BTreeMap::new() };
         links.apply_impairments().map(|()| links)
     }

@@ -26,11 +26,13 @@ pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
 }
 
 pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
-    let options @ ClientOptions { adds, .. } = operations.options;
+    let options @ ClientOptions { adds, count_siblings, .. } = operations.options;
     match operations.datatype {
-        Datatype::Set => {
-            Arc::new(RespConnector(set::SetProtocol { adds, written: BTreeMap::new() }))
-        }
+        Datatype::Set => Arc::new(RespConnector(set::SetProtocol {
+            adds,
+            count_siblings,
+            written: BTreeMap::new(),
+        })),
         Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
         _ if operations.functions.iter().any(is_pipeline) => {
             Arc::new(RespConnector(pipeline::PipelineProtocol { expiry: options.expiry }))

@@ -27,6 +27,7 @@ const REMEMBERED_MAX: usize = 1000;
 #[derive(Clone)]
 pub(super) struct SetProtocol {
     pub(super) adds: Adds,
+    pub(super) count_siblings: bool,
     /// Context and elements of this client's last write of each key, if adds are chained.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
@@ -41,7 +42,9 @@ impl Protocol for SetProtocol {
         match (f, value) {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
-                Ok((Value::Set(union(&siblings).into_iter().collect()), None))
+                let is_counted = self.count_siblings && siblings.len() > 1;
+                let version = is_counted.then(|| format!("{} siblings", siblings.len()));
+                Ok((Value::Set(union(&siblings).into_iter().collect()), version))
             }
             (Function::Add, Value::Int(element)) => {
                 self.add(connection, key, *element).await?;

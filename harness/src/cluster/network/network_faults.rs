@@ -38,7 +38,9 @@ impl NetworkFaults {
     /// Returns the impairment of each impaired link.
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
-        for Impaired { links: which, how } in self.wan.iter().chain(&self.lan).chain(self.impaired.values()) {
+        for Impaired { links: which, how } in
+            self.wan.iter().chain(&self.lan).chain(self.impaired.values())
+        {
             for (from, to) in which.pairs() {
                 let link = links.entry((from.to_owned(), to.to_owned())).or_default();
                 *link = link.and(*how);

@@ -63,7 +63,9 @@ impl Suite {
 impl ClusterSpec {
     /// Returns the impairments that last for the whole run, with their keys.
     pub(crate) fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
-        [("wan", self.wan), ("lan", self.lan)].into_iter().filter_map(|(key, how)| Some((key, how?)))
+        [("wan", self.wan), ("lan", self.lan)]
+            .into_iter()
+            .filter_map(|(key, how)| Some((key, how?)))
     }
 
     /// Removes the last node, and its data centre if it was the last one there.
@@ -96,7 +98,9 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         return Err(Mistake::at(steps!["cluster", "wan"], "needs at least two data centres")
             .help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
-    cluster.permanent_impairments().try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
+    cluster
+        .permanent_impairments()
+        .try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.

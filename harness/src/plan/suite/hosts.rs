@@ -187,10 +187,7 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         return Err(mistake.help("either all nodes run on hosts, or none"));
     }
     if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
-        return Err(Mistake::at(
-            steps!["cluster", key],
-            "links between hosts cannot be impaired",
-        ));
+        return Err(Mistake::at(steps!["cluster", key], "links between hosts cannot be impaired"));
     }
     Ok(())
 }

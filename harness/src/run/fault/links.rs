@@ -39,11 +39,7 @@ pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Wan> {
     let sum = carried_by(&wan.links, &Carriage::new(), carried);
     let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks(&wan.how, &sum) {
-        bail!(
-            "the links did not show the impairment {}: {}",
-            wan.how,
-            json!(note)
-        );
+        bail!("the links did not show the impairment {}: {}", wan.how, json!(note));
     }
     Ok(note)
 }

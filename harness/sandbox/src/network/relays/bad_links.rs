@@ -86,7 +86,8 @@ impl BadLinks {
         }
         for (pair, how) in impairments {
             let random = random(pair);
-            let link = BadLink { how, random, entered: None, burst: None, carried: Carried::default() };
+            let link =
+                BadLink { how, random, entered: None, burst: None, carried: Carried::default() };
             links.insert(pair, link);
         }
     }
@@ -159,7 +160,13 @@ mod tests {
     }
 
     fn link(how: Impairment) -> BadLink {
-        BadLink { how, random: Seed(1).stream("link"), entered: None, burst: None, carried: Carried::default() }
+        BadLink {
+            how,
+            random: Seed(1).stream("link"),
+            entered: None,
+            burst: None,
+            carried: Carried::default(),
+        }
     }
 
     #[test]
