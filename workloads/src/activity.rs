@@ -1,10 +1,11 @@
 //! Checks that every kind of operation succeeded at least once.
 //!
 //! Otherwise a client that answers "not supported" to the operation under test would pass.
+//! So would a server on which every compare-and-set is a mismatch or an error.
 
 use std::collections::BTreeSet;
 
-use checker::{Activity, Checker, Finding, History, Keyspace, Verdict};
+use checker::{Activity, Checker, Finding, Function, History, Keyspace, Operation, Value, Verdict};
 
 /// [`Activity`] of a keyspace, which is also unknown if one kind of operation never succeeded.
 pub(crate) struct FullActivity(pub(crate) String);
@@ -21,16 +22,26 @@ impl Checker for FullActivity {
     fn check(&self, history: &History) -> Finding {
         let keyspace = Keyspace::from(self.0.as_str());
         let mut finding = Activity::new(keyspace.clone()).needing_updates().check(history);
-        let mut operations = history.operations().iter().filter(|it| {
+        let operations = history.operations().iter().filter(|it| {
             it.is_coordinated() && it.key.as_deref().is_some_and(|key| keyspace.covers(key))
         });
-        let succeeded: BTreeSet<_> =
-            operations.clone().filter(|it| it.is_ok()).map(|it| &it.f).collect();
-        if let Some(failed) = operations.find(|it| !succeeded.contains(&it.f)) {
-            let error = failed.error.as_deref().unwrap_or("no reply");
+        let succeeded: BTreeSet<_> = operations
+            .clone()
+            .filter(|it| it.is_ok() && !is_mismatch(it))
+            .map(|it| &it.f)
+            .collect();
+        let failures = operations.filter(|it| !succeeded.contains(&it.f));
+        // An error explains more than a mismatch.
+        if let Some(failed) = failures.min_by_key(|it| is_mismatch(it)) {
+            let fallback = if is_mismatch(failed) { "a mismatch" } else { "no reply" };
+            let error = failed.error.as_deref().unwrap_or(fallback);
             finding.verdict = Verdict::Unknown;
             finding.summary = format!("no `{}` succeeded; the first ended with: {error}", failed.f);
         }
         finding
     }
+}
+
+fn is_mismatch(operation: &Operation) -> bool {
+    operation.f == Function::Cas && operation.reply() == Some(&Value::Bool(false))
 }

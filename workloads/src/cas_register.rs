@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::model::FailedCas;
 use checker::{
-    Budget, Checker, Event, Finding, Function, History, HistoryError, Kind, Linearizability,
-    Outcome, Quiescence, Terms, Value, Verdict,
+    Budget, Checker, Event, Finding, Function, History, HistoryError, Keyspace, Kind,
+    Linearizability, Outcome, Quiescence, Terms, Value, Verdict,
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -82,6 +82,15 @@ impl Workload for CasRegisterOptions {
         };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
         std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
+    }
+
+    fn not_checked(&self, history: &History) -> Vec<String> {
+        let keyspace = Keyspace::from(self.keyspace.as_str());
+        let mut swaps = history.operations().iter().filter(|it| it.f == Function::Cas);
+        if swaps.any(|it| it.key.as_deref().is_some_and(|key| keyspace.covers(key))) {
+            return Vec::new();
+        }
+        vec![format!("{}: compare-and-set, because none was sent", self.keyspace)]
     }
 }
 

@@ -30,6 +30,26 @@ fn a_mismatch_observes_the_register_and_an_error_does_not() {
 }
 
 #[test]
+fn a_run_without_a_successful_swap_says_so() {
+    let workload = parse("cas-register: { keyspace: k }").unwrap().build();
+    let activity = workload.checkers(1, &Budget::default()).remove(0);
+    let write = ["write", "1", "ok", "1"];
+    let read = ["read", "null", "ok", "1"];
+    let mismatch = ["cas", "[5,2]", "ok", "false"];
+    for (last, expected) in [
+        (mismatch, Unknown),
+        (["cas", "[1,3]", "fail", "[1,3]"], Unknown),
+        (["cas", "[1,3]", "ok", "[1,3]"], Valid),
+    ] {
+        let history = history("k:0", &[write, read, mismatch, last]);
+        assert_eq!(activity.check(&history).verdict, expected, "{last:?}");
+        assert!(workload.not_checked(&history).is_empty());
+    }
+    let gaps = workload.not_checked(&history("k:0", &[write, read]));
+    assert_eq!(gaps, ["k: compare-and-set, because none was sent"]);
+}
+
+#[test]
 fn the_final_value_counts_as_a_read_only_after_quiescence() {
     let checkers =
         parse("cas-register: { keyspace: k }").unwrap().build().checkers(1, &Budget::default());
