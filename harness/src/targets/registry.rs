@@ -3,6 +3,7 @@
 use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 
 use itertools::Itertools as _;
+use workloads::Speaks;
 
 use super::Target;
 use super::bundled::{self, Bundled};
@@ -37,6 +38,8 @@ pub(crate) const BUILT_IN: &[BuiltIn] = &[
     )
     .with_driver("kazoo"),
     yaml!("consul", "Conda: conda install -c conda-forge consul"),
+    yaml!("garage", "Conda: conda install -c conda-forge garage"),
+    yaml!("minio", "Conda: conda install -c conda-forge minio-server"),
 ];
 
 /// The targets that are written in Rust.
@@ -45,7 +48,7 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 
 /// Lets the suites of this process name `target` in `cluster.target`.
 ///
-/// It replaces a built-in target of that name with a Python client, such as `mysql`.
+/// It replaces a built-in target of that name with a Python or S3 client, such as `mysql` or `minio`.
 ///
 /// *Panics* if the name is taken otherwise, or if the target has no port.
 ///
@@ -81,7 +84,8 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 /// ```
 pub fn register(target: impl Target + 'static) {
     let name = target.name();
-    let replaces = built_in(name).is_some_and(|it| it.text.contains("{{clients}}"));
+    let replaces = built_in(name)
+        .is_some_and(|it| matches!(it.description().client, Some(Speaks::Command(_) | Speaks::S3)));
     assert!(replaces || !names().iter().any(|it| it == name), "there is a target `{name}` already");
     assert!(!target.ports().is_empty(), "the target `{name}` must have a port for clients");
     REGISTERED.write().unwrap_or_else(PoisonError::into_inner).push(Arc::new(target));
@@ -148,8 +152,6 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
 
 #[cfg(test)]
 mod tests {
-    use workloads::Speaks;
-
     use super::*;
     use crate::plan::suite::{Embedded, Suite};
 

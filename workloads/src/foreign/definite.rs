@@ -83,6 +83,19 @@ const NATS: &[u16] = &[
     503,
 ];
 
+/// The codes of definite errors of S3.
+///
+/// A status of 4xx is not enough: MinIO also derives `NoSuchBucket` and `AccessDenied` from the errors
+/// of its drives, when others may have stored the object (`toObjectErr` in `cmd/object-api-errors.go`).
+const S3: &[&str] = &[
+    // HTTP forbids a server to perform a request whose `If-Match` is false.
+    "PreconditionFailed",
+    // The request was not authenticated.
+    "InvalidAccessKeyId",
+    "RequestTimeTooSkewed",
+    "SignatureDoesNotMatch",
+];
+
 /// Whether an error of Redis is definite. *Requires* that it is no element of a reply to `EXEC`.
 pub(super) fn in_redis(error: &Trouble) -> bool {
     let Trouble::Refused(text) = error else { return matches!(error, Trouble::Unsent(_)) };
@@ -107,6 +120,11 @@ pub(super) fn in_postgres(error: &tokio_postgres::Error) -> bool {
 /// Whether a status message of NATS is a definite error.
 pub(super) fn in_nats(status: u16) -> bool {
     NATS.contains(&status)
+}
+
+/// Whether an error code of S3 is definite.
+pub(super) fn in_s3(code: &str) -> bool {
+    S3.contains(&code)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use super::nats::NatsConnector;
 use super::postgres::PostgresConnector;
 use super::redis::RedisConnector;
 use super::redis_cluster::ClusterConnector;
+use super::s3::S3Connector;
 use super::transactions::TransactionConnector;
 use crate::etcd::Reads;
 use crate::{Connector, Datatype, Driver, Operations, Speaks, bundled};
@@ -29,7 +30,9 @@ impl Driver for Speaks {
             ) => matches!(f.name(), "write" | "delete" | "watch" | "read-at" | "compact"),
             (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
             // A transaction of Redis Cluster is limited to one hash slot.
-            (Speaks::RedisCluster, Datatype::Transactional) | (Speaks::Nats, _) => false,
+            (Speaks::RedisCluster | Speaks::S3, Datatype::Transactional) | (Speaks::Nats, _) => {
+                false
+            }
             (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
             (_, Datatype::Transactional) if f.name() == "select" => {
                 matches!(self, Speaks::Postgres | Speaks::PostgresImpatient | Speaks::Command(_))
@@ -66,6 +69,7 @@ impl Driver for Speaks {
             Speaks::RedisWait => Arc::new(RedisConnector { has_sets, waits: true }),
             Speaks::RedisCluster => Arc::new(ClusterConnector { has_sets }),
             Speaks::Nats => Arc::new(NatsConnector),
+            Speaks::S3 => Arc::new(S3Connector { has_sets, long_values: options.long_values }),
             Speaks::Etcd => etcd(Reads::Linearizable, 0),
             Speaks::EtcdSerializable => etcd(Reads::Serializable, 0),
             Speaks::EtcdTransactions => etcd(Reads::Linearizable, CONDITIONS),

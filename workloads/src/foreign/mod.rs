@@ -15,6 +15,7 @@ mod nats;
 pub(crate) mod postgres;
 mod redis;
 mod redis_cluster;
+mod s3;
 mod transactions;
 
 use std::net::SocketAddr;
@@ -60,6 +61,8 @@ pub enum Speaks {
     Nats,
     /// A program of the user, started once for each client.
     Command(Vec<String>),
+    /// Servers with the S3 API, such as Garage and MinIO. Requests are never retried.
+    S3,
 }
 
 /// What a server says of itself.
@@ -83,6 +86,11 @@ impl Standing {
 }
 
 impl Speaks {
+    /// Whether [`Speaks::standing`] can tell a server's role and progress.
+    pub fn has_standing(&self) -> bool {
+        !matches!(self, Speaks::Schism | Speaks::Command(_) | Speaks::S3)
+    }
+
     /// Returns what a server says of itself. `None` if its protocol does not tell.
     pub async fn standing(
         &self,
@@ -98,7 +106,7 @@ impl Speaks {
                 Speaks::RedisCluster => redis_cluster::standing(server, timeout).await?,
                 Speaks::Postgres | Speaks::PostgresImpatient => postgres::standing(server).await?,
                 Speaks::Nats => nats::standing(server).await?,
-                Speaks::Schism | Speaks::Command(_) => return Ok(None),
+                Speaks::Schism | Speaks::Command(_) | Speaks::S3 => return Ok(None),
             }))
         };
         tokio::time::timeout(timeout, asked).await?
@@ -165,7 +173,17 @@ impl Speaks {
     pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> std::io::Result<()> {
         match self {
             Speaks::Nats => nats::prepare(server, self.replicas(nodes)).await,
+            Speaks::S3 => s3::prepare(server).await,
             _ => Ok(()),
+        }
+    }
+
+    /// Returns why a server cannot compare-and-set, where the protocol makes that optional.
+    /// *Requires* a prepared cluster without faults.
+    pub async fn probe_cas(&self, server: SocketAddr) -> std::io::Result<Option<&'static str>> {
+        match self {
+            Speaks::S3 => s3::probe_cas(server).await,
+            _ => Ok(None),
         }
     }
 }

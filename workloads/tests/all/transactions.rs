@@ -144,7 +144,7 @@ fn the_default_promise_follows_from_the_isolation() {
 
 #[test]
 fn servers_without_transactions_have_no_clients() {
-    for server in [Speaks::Schism, Speaks::Nats, Speaks::RedisCluster] {
+    for server in [Speaks::Schism, Speaks::Nats, Speaks::RedisCluster, Speaks::S3] {
         assert!(workload("append: {}").connector_to(&server, &[]).is_none(), "{server:?}");
     }
 }

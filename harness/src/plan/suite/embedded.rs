@@ -101,6 +101,9 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "zookeeper-local-reads"
     "consul"
     "consul-deposed-leader"
+    "garage"
+    "garage-degraded"
+    "minio"
 );
 
 /// Benchmarks, which only `schism bench` takes.

@@ -208,13 +208,13 @@ impl Target for Definition {
     }
 
     fn capabilities(&self) -> Vec<Capability> {
-        let is_protocol_known = !self.has_subprocess_client();
+        let has_standing = self.client.has_standing();
         let descriptions = || self.node_descriptions().iter();
         let capabilities = [
-            (Capability::Leader, is_protocol_known || descriptions().any(|it| it.leader.is_some())),
+            (Capability::Leader, has_standing || descriptions().any(|it| it.leader.is_some())),
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, is_protocol_known),
+            (Capability::Digests, has_standing),
             (Capability::Upgrade, descriptions().any(|it| it.program.is_some())),
         ];
         capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
@@ -263,7 +263,8 @@ impl Target for Definition {
             self.run_setup(&self.description.setup, suite, nodes).await?;
             let serving =
                 nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
-            self.prepare_for_clients(suite, &serving).await
+            self.prepare_for_clients(suite, &serving).await?;
+            self.require_cas(suite, &serving).await
         })
     }
 

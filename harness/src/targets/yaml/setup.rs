@@ -8,11 +8,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use tokio::time::{Instant, sleep, timeout};
+use checker::Function;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use workloads::BrokenClient;
 
 use super::Definition;
-use crate::plan::suite::Suite;
+use crate::plan::suite::{Load, Suite};
 use crate::plan::targets::NodeContext;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -103,6 +104,34 @@ impl Definition {
                 );
             }
             sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    /// Refuses a workload with compare-and-set on a server that lacks it. One that ignores the
+    /// condition would otherwise be reported for violating a guarantee that it never gave.
+    pub(super) async fn require_cas(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
+        let uses_cas = |load: &&Load| load.workload.build().operations().contains(&Function::Cas);
+        let Some(load) = suite.workloads.iter().find(uses_cas) else {
+            return Ok(());
+        };
+        let limit = suite.timeouts.startup.unwrap_or(PREPARE_TIMEOUT);
+        let deadline = Instant::now() + limit;
+        let mut reason = "no node answered".to_owned();
+        for NodeContext { name, address, .. } in nodes.iter().cycle() {
+            match timeout_at(deadline, self.client.probe_cas(*address)).await {
+                Ok(Ok(None)) => break,
+                Ok(Ok(Some(defect))) => bail!(
+                    "`{}` needs conditional writes, which {name} lacks: {defect}. Use the workload \
+                     `register` or `set`",
+                    load.workload.build().name()
+                ),
+                Ok(Err(error)) if Instant::now() < deadline => reason = format!("{name}: {error}"),
+                _ => bail!(
+                    "failed to try a conditional write within {limit:?} (`timeouts.startup`): {reason}"
+                ),
+            }
+            sleep(RETRY_PAUSE).await;
         }
         Ok(())
     }

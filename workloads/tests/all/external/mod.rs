@@ -3,6 +3,7 @@
 mod nats;
 mod postgres;
 mod redis;
+mod s3;
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -1,0 +1,203 @@
+//! The S3 requests on the test bucket, over one HTTP/1.1 connection.
+//!
+//! Each request is sent at most once, and redirects are errors.
+
+use std::io;
+use std::net::SocketAddr;
+
+use bytes::Bytes;
+use http::header::{CONTENT_LENGTH, HOST, IF_MATCH, TRANSFER_ENCODING};
+use http::{HeaderValue, Method, Request, Response, request};
+use http_body_util::{BodyExt as _, Limited};
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper_util::rt::TokioIo;
+use jiff::Timestamp;
+use tokio::net::TcpStream;
+
+use super::signature::{Credentials, encode};
+use crate::client::BoxFuture;
+
+const BUCKET: &str = "schism";
+
+/// The account of test clusters, in the only format that Garage accepts.
+const CREDENTIALS: Credentials = Credentials {
+    access_key: "GK000000000000000000000000",
+    secret_key: "0000000000000000000000000000000000000000000000000000000000000000",
+};
+
+/// A page of a listing has at most 1,000 names of 1 KiB.
+const BODY_BYTES_MAX: usize = 8 << 20;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Error {
+    /// The server replied with an error. `code` is empty if the body is no S3 error.
+    #[error("{status} {code}: {message}")]
+    Refused { status: u16, code: String, message: String },
+    /// There was no reply, or it made no sense.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl Error {
+    pub(super) fn code(&self) -> &str {
+        match self {
+            Error::Refused { code, .. } => code,
+            Error::Other(_) => "",
+        }
+    }
+
+    fn unsent(cause: &dyn std::fmt::Display) -> Error {
+        Error::Other(format!("not sent: {cause}"))
+    }
+
+    fn lost(cause: &dyn std::fmt::Display) -> Error {
+        Error::Other(format!("connection lost: {cause}"))
+    }
+
+    pub(super) fn unexpected(reply: &str) -> Error {
+        Error::Other(format!("unexpected reply: {reply}"))
+    }
+
+    fn from_response(response: &Response<Bytes>) -> Error {
+        let body = String::from_utf8_lossy(response.body());
+        let message = texts_of(&body, "Message").first().copied().unwrap_or(&body);
+        Error::Refused {
+            status: response.status().as_u16(),
+            code: texts_of(&body, "Code").concat(),
+            message: format!("{message:.200}"),
+        }
+    }
+}
+
+pub(super) struct Bucket {
+    server: SocketAddr,
+    sender: SendRequest<String>,
+    /// How many requests other than `GET` may have reached the server.
+    pub(super) updates_sent: u64,
+}
+
+impl Bucket {
+    pub(super) async fn connect(server: SocketAddr) -> io::Result<Bucket> {
+        Ok(Bucket { server, sender: open(server).await?, updates_sent: 0 })
+    }
+
+    /// Creates the bucket unless it exists, in which case the account needs no right to create one.
+    pub(super) async fn create(&mut self) -> Result<(), Error> {
+        let path = format!("/{BUCKET}");
+        match self.send(Request::get(format!("{path}?list-type=2")), String::new()).await {
+            Err(error) if error.code() == "NoSuchBucket" => {
+                self.send(Request::put(path), String::new()).await.map(drop)
+            }
+            result => result.map(drop),
+        }
+    }
+
+    /// Returns `None` only for `NoSuchKey`. A missing bucket or a proxy also causes a 404.
+    pub(super) async fn get(&mut self, key: &str) -> Result<Option<Response<Bytes>>, Error> {
+        let object = match self.send(Request::get(path_of(key)), String::new()).await {
+            Err(error) if error.code() == "NoSuchKey" => return Ok(None),
+            result => result?,
+        };
+        // Otherwise a crash that cuts `12` short would look like the value 1.
+        if ![CONTENT_LENGTH, TRANSFER_ENCODING].iter().any(|it| object.headers().contains_key(it)) {
+            return Err(Error::unexpected("an object without a length"));
+        }
+        Ok(Some(object))
+    }
+
+    pub(super) async fn put(
+        &mut self,
+        key: &str,
+        body: String,
+        if_match: Option<&HeaderValue>,
+    ) -> Result<(), Error> {
+        let mut request = Request::put(path_of(key));
+        if let Some(etag) = if_match {
+            request = request.header(IF_MATCH, etag);
+        }
+        self.send(request, body).await.map(drop)
+    }
+
+    pub(super) async fn delete(&mut self, key: &str) -> Result<(), Error> {
+        self.send(Request::delete(path_of(key)), String::new()).await.map(drop)
+    }
+
+    /// Returns the last path segment of each object below `directory`, from all pages.
+    pub(super) async fn list(&mut self, directory: &str) -> Result<Vec<String>, Error> {
+        let prefix = encode(&format!("{directory}/"));
+        let first_page = format!("/{BUCKET}?list-type=2&prefix={prefix}");
+        let mut names: Vec<String> = Vec::new();
+        loop {
+            let previous = names.last().cloned();
+            let uri = match &previous {
+                Some(name) => format!("{first_page}&start-after={prefix}{}", encode(name)),
+                None => first_page.clone(),
+            };
+            let response = self.send(Request::get(uri), String::new()).await?;
+            let page = String::from_utf8_lossy(response.body());
+            for key in texts_of(&page, "Key") {
+                names.extend(key.rsplit('/').next().map(str::to_owned));
+            }
+            let is_whole = page.contains("</ListBucketResult>");
+            match texts_of(&page, "IsTruncated")[..] {
+                ["false"] if is_whole => return Ok(names),
+                ["true"] if is_whole && names.last() > previous.as_ref() => {}
+                _ => return Err(Error::unexpected("an incomplete listing")),
+            }
+        }
+    }
+
+    fn send(
+        &mut self,
+        request: request::Builder,
+        body: String,
+    ) -> BoxFuture<'_, Result<Response<Bytes>, Error>> {
+        Box::pin(async move {
+            let request = self.sign(request, body).map_err(|it| Error::unsent(&it))?;
+            // A server may close the connection between any two requests.
+            if self.sender.ready().await.is_err() {
+                self.sender = open(self.server).await.map_err(|it| Error::unsent(&it))?;
+            }
+            self.updates_sent += u64::from(request.method() != Method::GET);
+            let response = self.sender.send_request(request).await;
+            let (head, body) = response.map_err(|it| Error::lost(&it))?.into_parts();
+            let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+            let body = body.map_err(|it| Error::lost(&it))?.to_bytes();
+            let response = Response::from_parts(head, body);
+            match response.status().as_u16() {
+                200 | 204 => Ok(response),
+                _ => Err(Error::from_response(&response)),
+            }
+        })
+    }
+
+    fn sign(&self, request: request::Builder, body: String) -> http::Result<Request<String>> {
+        let length = body.len();
+        let mut request = request.header(HOST, self.server.to_string()).body(body)?;
+        CREDENTIALS.sign(&mut request, Timestamp::now())?;
+        // S3 demands the length of an empty body too, which hyper would omit.
+        if request.method() == Method::PUT {
+            request.headers_mut().insert(CONTENT_LENGTH, length.into());
+        }
+        Ok(request)
+    }
+}
+
+async fn open(server: SocketAddr) -> io::Result<SendRequest<String>> {
+    let stream = TcpStream::connect(server).await?;
+    stream.set_nodelay(true)?;
+    let (sender, connection) =
+        http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
+    // The task ends when the sender or a pending request is dropped.
+    tokio::spawn(connection);
+    Ok(sender)
+}
+
+fn path_of(key: &str) -> String {
+    format!("/{BUCKET}/{}", encode(key).replace("%2F", "/"))
+}
+
+/// Returns the text of each XML element `name`, with its entities left escaped.
+fn texts_of<'a>(xml: &'a str, name: &str) -> Vec<&'a str> {
+    xml.split('<').filter_map(|it| it.strip_prefix(name)?.strip_prefix('>')).collect()
+}
