@@ -33,6 +33,7 @@ history is checked: `schism run` does that.
 
 Examples:
   schism bench                                     the bundled store, up to saturation
+  schism bench --policy siblings -n 3 -r 1 -w 2    with other quorums, and vector clocks
   schism bench etcd --mix b --rates 1000,2000 --thresholds p99=20ms
   schism bench redis --address 127.0.0.1:6379 --rates closed-loop --pipeline 16
   schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
@@ -196,9 +197,13 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
         _ => format!("{} bytes", benchmark.value_bytes),
     };
     let arrivals = if benchmark.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
+    let contexts = match benchmark.protocol {
+        Protocol::Siblings(_) => "; each write first reads its context",
+        _ => "",
+    };
     let described = [
         ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
-        ("load", format!("{mix} on {records} records of {values}, {distribution}")),
+        ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
         ("steps", format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64())),
     ];
     described.map(|(name, text)| (name.to_owned(), text)).into()
@@ -209,7 +214,7 @@ fn resolve_servers(arguments: &BenchArguments, protocol: &mut Protocol) -> Resul
     let BenchArguments { address: addresses, access, .. } = arguments;
     let servers = addresses.iter().map(|it| Ok(it.resolve_blocking()?[0]));
     let servers = servers.collect::<Result<Vec<_>>>()?;
-    if servers.is_empty() || !matches!(protocol, Protocol::Resp) {
+    if servers.is_empty() || !matches!(protocol, Protocol::Resp | Protocol::Siblings(_)) {
         ensure!(
             *access == AccessArguments::default(),
             "--tls-ca, --user and --password-file need the --address of the bundled store or Redis"
@@ -217,7 +222,11 @@ fn resolve_servers(arguments: &BenchArguments, protocol: &mut Protocol) -> Resul
     } else {
         let options = access.options()?;
         let endpoints = addresses.iter().map(|it| options.endpoint(it.clone()));
-        *protocol = Protocol::RespAt(Arc::new(servers.iter().copied().zip(endpoints).collect()));
+        let endpoints = Arc::new(servers.iter().copied().zip(endpoints).collect());
+        *protocol = match protocol {
+            Protocol::Siblings(_) => Protocol::Siblings(endpoints),
+            _ => Protocol::RespAt(endpoints),
+        };
     }
     Ok(servers)
 }

@@ -17,6 +17,8 @@ pub(super) struct RespPipeline {
     tickets: VecDeque<(usize, Expected)>,
     /// Whether each write waits for a replica.
     waits: bool,
+    /// Whether each write carries the context of a read, so that it replaces the siblings which that read returned.
+    has_contexts: bool,
     /// The error of the write whose `WAIT` is answered next.
     write_error: Option<String>,
 }
@@ -26,6 +28,13 @@ enum Expected {
     Response,
     /// The value that a compare-and-set replaces.
     OldValue {
+        key: Bytes,
+        new: Bytes,
+    },
+    /// A context and the siblings of a key.
+    Siblings,
+    /// The context that a write will carry.
+    Context {
         key: Bytes,
         new: Bytes,
     },
@@ -41,12 +50,17 @@ impl RespPipeline {
             stream: RespStream::connect_to(server).await?,
             tickets: VecDeque::new(),
             waits: false,
+            has_contexts: false,
             write_error: None,
         })
     }
 
     pub(super) fn waiting(self) -> RespPipeline {
         RespPipeline { waits: true, ..self }
+    }
+
+    pub(super) fn with_contexts(self) -> RespPipeline {
+        RespPipeline { has_contexts: true, ..self }
     }
 
     fn queue(&mut self, ticket: usize, words: &[&[u8]], expected: Expected) {
@@ -66,6 +80,14 @@ impl RespPipeline {
 impl Pipeline for RespPipeline {
     fn send(&mut self, ticket: usize, request: Request, records: &mut Records) {
         match request {
+            Request::Get(record) if self.has_contexts => {
+                self.queue(ticket, &[b"KV.GET", records.key(record)], Expected::Siblings);
+            }
+            Request::Put(record) if self.has_contexts => {
+                let expected =
+                    Expected::Context { key: records.owned_key(record), new: records.value() };
+                self.queue(ticket, &[b"KV.GET", records.key(record)], expected);
+            }
             Request::Get(record) => {
                 self.queue(ticket, &[b"GET", records.key(record)], Expected::Response);
             }
@@ -104,6 +126,21 @@ impl Pipeline for RespPipeline {
                         Expected::Confirmation,
                     );
                 }
+                (Expected::Siblings | Expected::Context { .. }, Reply::Error(error)) => {
+                    return Poll::Ready(Ok((ticket, Response::Failed(error))));
+                }
+                (Expected::Siblings, reply) => {
+                    let (_, siblings) = split_versions(&reply)?;
+                    return Poll::Ready(Ok((ticket, Response::found(!siblings.is_empty()))));
+                }
+                (Expected::Context { key, new }, reply) => {
+                    let (seen, _) = split_versions(&reply)?;
+                    self.queue(
+                        ticket,
+                        &[b"KV.PUT", &key, &new, b"CONTEXT", seen],
+                        Expected::Response,
+                    );
+                }
                 (Expected::Unconfirmed, Reply::Error(error)) => self.write_error = Some(error),
                 (Expected::Unconfirmed, _) => {}
                 (Expected::Confirmation, Reply::Nil) => {
@@ -116,6 +153,16 @@ impl Pipeline for RespPipeline {
             }
         }
     }
+}
+
+/// Splits the reply to `KV.GET` into its context and its siblings.
+fn split_versions(reply: &Reply) -> io::Result<(&[u8], &[Reply])> {
+    if let Reply::Array(parts) = reply
+        && let [Reply::Bulk(context), Reply::Array(siblings)] = &parts[..]
+    {
+        return Ok((&context[..], &siblings[..]));
+    }
+    Err(io::Error::new(io::ErrorKind::InvalidData, "the reply to KV.GET has no context"))
 }
 
 fn response(reply: Reply) -> Response {

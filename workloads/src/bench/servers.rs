@@ -3,6 +3,7 @@
 //! | server | get, put | scan |
 //! |---|---|---|
 //! | bundled store, Redis | `GET`, `SET` | `MGET` |
+//! | bundled store with siblings | `KV.GET`; `KV.GET` and `KV.PUT` with its context | `MGET` |
 //! | etcd | range of one key, put | range |
 //! | PostgreSQL | prepared statements on the table `schism_bench` | range of the primary key |
 //! | any other with registers | its client for runs: one request at a time, numbers as values | none |
@@ -48,6 +49,9 @@ pub enum Protocol {
     RespAt(Arc<BTreeMap<SocketAddr, Endpoint>>),
     /// RESP with `WAIT 1` in the same packet as each write.
     RespWait,
+    /// The bundled store under the policy `siblings`: each write first reads the context that it carries. The map has
+    /// the servers that need a host name, TLS or a password.
+    Siblings(Arc<BTreeMap<SocketAddr, Endpoint>>),
 }
 
 impl Protocol {
@@ -81,6 +85,10 @@ impl Protocol {
             Protocol::RespAt(endpoints) => {
                 let endpoint = endpoints.get(&server).ok_or(io::ErrorKind::NotFound)?;
                 Box::new(RespPipeline::open(endpoint).await?)
+            }
+            Protocol::Siblings(endpoints) => {
+                let endpoint = endpoints.get(&server).cloned().unwrap_or_else(|| server.into());
+                Box::new(RespPipeline::open(&endpoint).await?.with_contexts())
             }
             Protocol::Etcd(reads) => {
                 let client = EtcdClient::connect(server).await.map_err(io::Error::other)?;

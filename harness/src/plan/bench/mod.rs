@@ -10,8 +10,10 @@
 
 mod options;
 mod pace;
+mod replication;
 mod thresholds;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
@@ -83,7 +85,7 @@ impl Benchmark {
         } else {
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
-        document.resolve(asked).map_err(|mistake| {
+        let mut benchmark = document.resolve(asked).map_err(|mistake| {
             let is_in_file =
                 document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
             match &mistake.path[..] {
@@ -92,7 +94,13 @@ impl Benchmark {
                 }
                 _ => SuiteError::meaning(name, text, mistake).into(),
             }
-        })
+        })?;
+        asked.replication.apply(&mut benchmark.suite, &benchmark.keyspace, asked.is_external)?;
+        let keyspace = benchmark.suite.cluster.keyspaces.get(&benchmark.keyspace);
+        if matches!(benchmark.speaks, Speaks::Schism) && keyspace.is_some_and(has_siblings) {
+            benchmark.protocol = Protocol::Siblings(Arc::default());
+        }
+        Ok(benchmark)
     }
 
     fn validate(&self, is_external: bool) -> Result<(), Mistake> {
@@ -106,15 +114,8 @@ impl Benchmark {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let is_simple = matches!(self.protocol, Protocol::Registers(_));
-        let has_siblings =
-            self.suite.cluster.keyspaces.get(&self.keyspace).is_some_and(has_siblings);
         let refusals = [
             (self.rates.is_empty(), "rates", "names no rate"),
-            (
-                has_siblings,
-                "keyspace",
-                "needs the policy register, lww or consensus: updates would pile up as siblings",
-            ),
             (
                 is_simple && self.pipeline > 1,
                 "pipeline",

@@ -9,6 +9,7 @@ use serde::de::{Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use workloads::bench::{KeyDistribution, Mix, ValueBytes};
 
+use super::replication::Replication;
 use super::{Pace, Threshold};
 use crate::plan::words::{duration_or_seconds, named, parsed};
 
@@ -67,6 +68,9 @@ pub(crate) struct Options {
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) timeout: Option<Duration>,
+    #[command(flatten)]
+    #[serde(skip)]
+    pub(super) replication: Replication,
 }
 
 /// The intervals between the operations of an open loop.

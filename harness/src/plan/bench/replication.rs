@@ -1,0 +1,70 @@
+//! The options of a benchmark that override N, R, W and the policy of its keyspace.
+
+use anyhow::{Result, anyhow, bail, ensure};
+use clap::Args;
+
+use crate::plan::suite::store_options::{ConflictPolicy, Keyspace, Level};
+use crate::plan::suite::{Suite, validate_cluster};
+use crate::plan::targets::Capability;
+use crate::plan::words::named;
+
+/// The keyspace settings on the command line.
+#[derive(Clone, Debug, Default, PartialEq, Args)]
+#[command(next_help_heading = "Replication (overrides the keyspace of the bundled store)")]
+pub(super) struct Replication {
+    /// Conflict resolution policy: register, lww, siblings or consensus
+    #[arg(long, value_parser = named::<ConflictPolicy>)]
+    policy: Option<ConflictPolicy>,
+    /// Replicas of each key; a smaller cluster grows to this size, and R and W default to a majority
+    #[arg(short, long, value_name = "COUNT")]
+    n: Option<usize>,
+    /// Replies that a read waits for: a number, or a level such as ALL
+    #[arg(short, long, value_name = "LEVEL")]
+    r: Option<Level>,
+    /// Acknowledgements that a write waits for
+    #[arg(short, long, value_name = "LEVEL")]
+    w: Option<Level>,
+}
+
+impl Replication {
+    /// Changes the keyspace `name` of `suite`. `is_external`: the servers are already running.
+    pub(super) fn apply(&self, suite: &mut Suite, name: &str, is_external: bool) -> Result<()> {
+        if *self == Replication::default() {
+            return Ok(());
+        }
+        let cluster = &mut suite.cluster;
+        ensure!(
+            cluster.supports(Capability::Keyspaces),
+            "-n, -r, -w and --policy need the bundled store, not {}",
+            cluster.target_name()
+        );
+        let only_siblings =
+            Replication { policy: Some(ConflictPolicy::Siblings), ..Replication::default() };
+        if is_external && *self != only_siblings {
+            bail!(
+                "-n, -r, -w and --policy cannot change the servers at --address: choose one of their \
+                 keyspaces with --keyspace, and add `--policy siblings` if it has that policy"
+            );
+        }
+        cluster.nodes = cluster.nodes.max(self.n.unwrap_or(0));
+        let keyspace = cluster.keyspaces.entry(name.to_owned()).or_default();
+        *keyspace = self.overriding(keyspace);
+        let settings = keyspace.to_string();
+        validate_cluster(suite)
+            .map_err(|mistake| anyhow!("cannot benchmark {settings}: {}", mistake.message))
+    }
+
+    fn overriding(&self, original: &Keyspace) -> Keyspace {
+        let policy = self.policy.unwrap_or(original.policy);
+        let majority = self.n.map(|n| Level::Count(n / 2 + 1));
+        Keyspace {
+            policy,
+            n: self.n.unwrap_or(original.n),
+            r: self.r.or(majority).unwrap_or(original.r),
+            w: self.w.or(majority).unwrap_or(original.w),
+            quorum: original.quorum,
+            // The remaining settings are valid only for their policy.
+            ..if policy == original.policy { original.clone() } else { Keyspace::default() }
+        }
+    }
+}
