@@ -1,5 +1,6 @@
-//! Measures the generator of `schism bench`: against a server that does nothing, and against Redis in turns with
-//! `redis-benchmark`. Servers get the first core and generators the second.
+//! Measures the generator of `schism bench`: its accuracy against known delays, and its speed against a server that
+//! does nothing and against Redis, in turns with `redis-benchmark`.
+//! Servers get the first core and generators the second.
 //!
 //! ```text
 //! cargo bench -p schism --bench generator
@@ -8,6 +9,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
 
 mod echo;
+mod known_delays;
 
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
@@ -24,6 +26,14 @@ fn main() -> Result<()> {
     let mut first = CpuSet::new();
     first.set(0)?;
     sched_setaffinity(Pid::from_raw(0), &first)?;
+    let latency = measure(known_delays::serve()?, known_delays::LOAD)?.latency_us;
+    for (percentile, expected_us) in known_delays::EXPECTED_US {
+        let us = latency.at(percentile).context("too few operations were answered")?;
+        println!(
+            "known delays, {percentile}: {us} µs, {:.3} of the true value",
+            us as f64 / expected_us as f64
+        );
+    }
     let echo = echo::serve(|_| Some("+OK\r\n"))?;
     for rate in ["closed-loop", "200000"] {
         let options = format!("--connections 8 --pipeline 16 --rates {rate}");
@@ -67,9 +77,12 @@ fn beside_redis_benchmark(server: SocketAddr) -> Result<()> {
 }
 
 fn ours(server: SocketAddr, options: &str) -> Result<Step> {
+    measure(server, &format!("--warm-up 100ms --duration 1s {options}"))
+}
+
+fn measure(server: SocketAddr, options: &str) -> Result<Step> {
     let runs = tempfile::tempdir()?;
-    let line =
-        format!("bench redis --address {server} --warm-up 100ms --duration 1s {options} --runs");
+    let line = format!("bench redis --address {server} {options} --runs");
     output(on_second_core(env!("CARGO_BIN_EXE_schism"), &line).arg(runs.path()))?;
     let json = std::fs::read(runs.path().join("redis/latest").join(Bench::FILE))?;
     Ok(serde_json::from_slice::<Bench>(&json)?.steps.remove(0))

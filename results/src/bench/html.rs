@@ -2,29 +2,70 @@
 
 use askama::Template;
 
-use super::{Bench, Step};
-use crate::chart::{Axis, Curve, curves};
-use crate::latency::percentiles::{Percentile, Percentiles};
-use crate::text::quantity::{latency, rate};
+use super::{Bench, Recording, Step};
+use crate::chart::{Axis, Curve, curves, percentile_axis, spectrum, spectrum_curve};
+use crate::latency::percentiles::{Latencies, Percentile};
+use crate::text::quantity::{count, latency, rate};
+
+/// The lines of charts over rate and time, from back to front.
+const LINES: [Percentile; 3] = [Percentile::Max, Percentile::P99, Percentile::P50];
 
 #[derive(Template)]
 #[template(path = "bench.html")]
 struct Page<'b> {
     bench: &'b Bench,
     by_rate: String,
-    /// The name of each step, and its chart.
-    distributions: Vec<(String, String)>,
+    spectrum: String,
+    steps: Vec<StepCharts>,
 }
 
-pub(super) fn html(bench: &Bench) -> askama::Result<String> {
-    let steps = bench.by_rate().into_iter().map(|(_, step)| step);
-    let steps: Vec<&Step> = steps.filter(|step| step.latency_us.count > 0).collect();
-    let all = steps
-        .iter()
-        .flat_map(|step| [step.latency_us.max, step.service_us.p50, step.service_us.max]);
-    let y = Axis::logarithmic("latency in ms", all.flatten().map(|us| us as f64 / 1e3));
-    let distributions = steps.iter().map(|step| (step.name(), distribution(step, &y))).collect();
-    Page { bench, by_rate: by_rate(&steps, &y), distributions }.render()
+struct StepCharts {
+    name: String,
+    over_time: String,
+    distribution: String,
+}
+
+/// A step with latencies to draw.
+struct PlottedStep<'b> {
+    name: String,
+    step: &'b Step,
+    recording: &'b Recording,
+    latencies: Latencies,
+}
+
+pub(super) fn html(bench: &Bench, recordings: &[Recording]) -> askama::Result<String> {
+    let plotted = bench.by_rate().into_iter().filter_map(|(number, step)| {
+        let recording = recordings.get(number as usize - 1)?;
+        let estimated = step.estimated.map(|it| format!(", {} estimated", count(it.count)));
+        let name = format!("step {number}: {}{}", step.name(), estimated.unwrap_or_default());
+        Some(PlottedStep { name, step, recording, latencies: recording.plotted() })
+    });
+    let plotted: Vec<_> = plotted.filter(|it| it.latencies.count() > 0).collect();
+    let histograms = plotted.iter().flat_map(|it| [&it.latencies, &it.recording.service_times]);
+    let extremes = histograms.flat_map(|it| [1, it.count()].map(|rank| it.microseconds_at(rank)));
+    let y = Axis::logarithmic("latency in ms", extremes.flatten().map(|us| us as f64 / 1e3));
+    let x = percentile_axis(plotted.iter().map(|it| it.latencies.count()).max().unwrap_or(0));
+    let charts = plotted.iter().map(|it| {
+        let service = spectrum_curve("max dashed", "service time", &it.recording.service_times);
+        StepCharts {
+            name: it.name.clone(),
+            over_time: over_time(it.recording, &y),
+            distribution: curves(
+                &x,
+                &y,
+                &[service, spectrum_curve("p50", "latency", &it.latencies)],
+            ),
+        }
+    });
+    let steps: Vec<_> = plotted.iter().map(|it| it.step).collect();
+    let series: Vec<_> = plotted.iter().map(|it| (it.name.clone(), &it.latencies)).collect();
+    Page {
+        bench,
+        by_rate: by_rate(&steps, &y),
+        spectrum: spectrum(&series),
+        steps: charts.collect(),
+    }
+    .render()
 }
 
 /// Draws latencies over the rate. A closed loop is no part of the line, because it measures something else.
@@ -32,14 +73,14 @@ fn by_rate(steps: &[&Step], y: &Axis) -> String {
     let offered = |step: &Step| step.asked_per_second.map_or(step.ok_per_second, f64::from);
     let x = Axis::linear("offered load, operations/s", steps.iter().map(|it| offered(it)));
     let lines = steps.chunk_by(|_, next| next.asked_per_second.is_some()).flat_map(|steps| {
-        [Percentile::Max, Percentile::P99, Percentile::P50].map(|percentile| {
+        LINES.map(|percentile| {
             let points = steps.iter().filter_map(|step| {
-                let us = step.latency_us.at(percentile);
+                let us = step.plotted_us().at(percentile);
                 let (name, ok) = (step.name(), rate(step.ok_per_second));
                 Some((
                     offered(step),
                     us? as f64 / 1e3,
-                    format!("{name}\n{ok} ok/s\n{percentile} {}", latency(us)),
+                    format!("{name}\n{ok} ok/s\n{percentile} {}", step.latency_text(percentile)),
                 ))
             });
             Curve { class: percentile.to_string(), points: points.collect() }
@@ -48,13 +89,25 @@ fn by_rate(steps: &[&Step], y: &Axis) -> String {
     curves(&x, y, &lines.collect::<Vec<_>>())
 }
 
-/// Draws latencies and service times of a step by percentile.
-fn distribution(step: &Step, y: &Axis) -> String {
-    let x = Axis::labelled("percentile", Percentile::ALL.iter().map(ToString::to_string));
-    let curve = |class: &str, of: &Percentiles| {
-        let values = (0..).map(f64::from).zip(Percentile::ALL.map(|it| of.at(it)));
-        let points = values.filter_map(|(x, us)| Some((x, us? as f64 / 1e3, latency(us))));
-        Curve { class: class.to_owned(), points: points.collect() }
-    };
-    curves(&x, y, &[curve("max dashed", &step.service_us), curve("p50", &step.latency_us)])
+/// Draws the latencies of each interval of a step. A line has a gap where samples are too few.
+fn over_time(recording: &Recording, y: &Axis) -> String {
+    let seconds = recording.duration.as_secs_f64();
+    let intervals: Vec<_> = (0..recording.intervals.len())
+        .map(|index| recording.plotted_in(index).percentiles())
+        .collect();
+    let width = seconds / intervals.len() as f64;
+    let mut lines = Vec::new();
+    for percentile in LINES {
+        let points = intervals.iter().enumerate().map(|(index, percentiles)| {
+            let us = percentiles.at(percentile);
+            let middle = (index as f64 + 0.5) * width;
+            Some((middle, us? as f64 / 1e3, format!("{middle:.1} s\n{percentile} {}", latency(us))))
+        });
+        let points: Vec<_> = points.collect();
+        lines.extend(points.split(Option::is_none).map(|part| Curve {
+            class: percentile.to_string(),
+            points: part.iter().flatten().cloned().collect(),
+        }));
+    }
+    curves(&Axis::linear("scheduled time in s", std::iter::once(seconds)), y, &lines)
 }

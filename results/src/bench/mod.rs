@@ -7,6 +7,7 @@
 //!
 //! The harness decides whether thresholds were met; this module sums up and renders.
 
+mod estimates;
 mod html;
 mod recording;
 mod text;
@@ -16,7 +17,10 @@ use std::collections::BTreeMap;
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
+pub use self::estimates::{Estimated, Estimates, Slot};
+use self::recording::unmeasured;
 pub use self::recording::{Interval, Recording};
+pub use crate::latency::estimates::reports_no_reply;
 use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::{Latencies, Percentiles};
 use crate::report::latency_log;
@@ -80,6 +84,9 @@ pub struct Step {
     pub service_us: Percentiles,
     /// The latencies of each kind of operation.
     pub operations: BTreeMap<String, Percentiles>,
+    /// The figures that include timed-out and shed operations, if there were any. Earlier releases did not record them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub estimated: Option<Estimated>,
 }
 
 /// Numbers of operations that did not go as they should.
@@ -111,15 +118,17 @@ impl Bench {
     ) -> Result<(), RenderError> {
         write_report(&directory.path().join(Bench::FILE), &json(self))?;
         write_report(&directory.report_md(), self.markdown().as_bytes())?;
-        write_report(&directory.report_html(), html::html(self)?.as_bytes())?;
+        write_report(&directory.report_html(), html::html(self, recordings)?.as_bytes())?;
         let lines = recordings.iter().zip(1..).flat_map(|(it, number)| it.log_lines(number));
-        write_report(&directory.latency_log(), &latency_log::encode(self.run.started, lines)?)?;
-        let steps: Vec<Latencies> = recordings.iter().map(Recording::latencies).collect();
-        for (step, number) in steps.iter().zip(1..) {
-            let file = directory.path().join(format!("step-{number}.hgrm"));
-            write_report(&file, percentile_distribution(step).as_bytes())?;
+        let log = latency_log::encode(self.run.started, unmeasured(recordings), lines)?;
+        write_report(&directory.latency_log(), &log)?;
+        let steps: Vec<Latencies> = recordings.iter().map(Recording::plotted).collect();
+        for (index, step) in steps.iter().enumerate() {
+            let file = directory.path().join(format!("step-{}.hgrm", index + 1));
+            let text = percentile_distribution(step, unmeasured(&recordings[index..=index]));
+            write_report(&file, text.as_bytes())?;
         }
-        let all = percentile_distribution(&steps.iter().sum());
+        let all = percentile_distribution(&steps.iter().sum(), unmeasured(recordings));
         Ok(write_report(&directory.latency_distribution(), all.as_bytes())?)
     }
 }
@@ -145,6 +154,11 @@ impl Step {
                 .by_kind()
                 .map(|(kind, it)| (kind.to_owned(), it.percentiles()))
                 .collect(),
+            estimated: (recording.estimates.count() > 0).then(|| Estimated {
+                count: recording.estimates.count(),
+                lower_bounds: recording.estimates.lower_bounds,
+                latency_us: recording.plotted().percentiles(),
+            }),
         }
     }
 
@@ -156,6 +170,11 @@ impl Step {
     /// Whether the server kept up with the step, within the thresholds.
     pub fn is_sustained(&self) -> bool {
         !self.saturated && !self.missed_threshold && self.latency_us.count > 0
+    }
+
+    /// Returns the percentiles of measured and estimated latencies together.
+    fn plotted_us(&self) -> Percentiles {
+        self.estimated.map_or(self.latency_us, |it| it.latency_us)
     }
 
     /// Whether the figures may show a limit of the generator instead of one of the server.

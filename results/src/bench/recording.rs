@@ -3,7 +3,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::Troubles;
+use super::{Estimates, Slot, Troubles};
+use crate::latency::estimates::{self, Unmeasured};
 use crate::latency::percentiles::Latencies;
 
 /// The measurements of one step, without its warm-up.
@@ -27,6 +28,8 @@ pub struct Recording {
     pub generator_busy: f64,
     /// Whether a limit on latencies or errors was missed.
     pub missed_threshold: bool,
+    /// Latencies of operations that timed out or were shed.
+    pub estimates: Estimates,
 }
 
 /// A part of a step.
@@ -49,6 +52,16 @@ impl Recording {
         self.intervals.iter().flat_map(|interval| &interval.latencies).sum()
     }
 
+    /// Returns the latencies that files and plots show: measured and estimated ones.
+    pub(super) fn plotted(&self) -> Latencies {
+        self.intervals.iter().flat_map(|it| &it.latencies).chain(self.estimates.all()).sum()
+    }
+
+    /// Returns the measured and estimated latencies of the interval with this index.
+    pub(super) fn plotted_in(&self, index: usize) -> Latencies {
+        self.intervals[index].latencies.iter().chain(self.estimates.of_interval(index)).sum()
+    }
+
     /// Returns the latencies of each kind of which an operation was answered.
     pub(super) fn by_kind(&self) -> impl Iterator<Item = (&str, Latencies)> {
         let of =
@@ -61,13 +74,29 @@ impl Recording {
         &self,
         number: u32,
     ) -> impl Iterator<Item = (Range<Duration>, String, Latencies)> {
-        self.intervals.iter().flat_map(move |Interval { span, latencies }| {
-            let whole =
-                [String::new(), format!("step-{number}")].map(|tag| (tag, latencies.iter().sum()));
-            let kinds =
-                self.kinds.iter().map(|&kind| kind.to_owned()).zip(latencies.iter().cloned());
-            let lines = whole.into_iter().chain(kinds).filter(|(_, it)| it.count() > 0);
-            lines.map(|(tag, latencies)| (span.clone(), tag, latencies))
+        self.intervals.iter().enumerate().flat_map(move |(index, Interval { span, latencies })| {
+            let whole = self.plotted_in(index);
+            let mut lines = vec![(String::new(), whole.clone()), (format!("step-{number}"), whole)];
+            for (kind, (&name, measured)) in self.kinds.iter().zip(latencies).enumerate() {
+                let estimated = self.estimates.of_slot(Slot::new(index, Some(kind)));
+                lines.push((name.to_owned(), estimated.into_iter().chain([measured]).sum()));
+            }
+            let shed = self.estimates.of_slot(Slot::new(index, None));
+            lines.extend(shed.map(|it| ("shed".to_owned(), it.clone())));
+            lines.push((estimates::TAG.to_owned(), self.estimates.of_interval(index).sum()));
+            let lines = lines.into_iter().filter(|(_, it)| it.count() > 0);
+            lines.map(move |(tag, latencies)| (span.clone(), tag, latencies))
         })
+    }
+}
+
+/// Counts the operations of these steps that have no measured latency.
+pub(super) fn unmeasured(steps: &[Recording]) -> Unmeasured {
+    let estimated: u64 = steps.iter().map(|it| it.estimates.count()).sum();
+    let unsuccessful: u64 = steps.iter().map(|it| it.troubles.failed + it.troubles.shed).sum();
+    Unmeasured {
+        estimated,
+        lower_bounds: steps.iter().map(|it| it.estimates.lower_bounds).sum(),
+        refused: unsuccessful.saturating_sub(estimated),
     }
 }

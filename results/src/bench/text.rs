@@ -48,8 +48,10 @@ impl Bench {
         match sustained.max_by(|one, other| one.ok_per_second.total_cmp(&other.ok_per_second)) {
             None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
             Some(step) => {
-                let p99 =
-                    step.latency_us.p99.map(|it| format!(", with a p99 of {}", latency(Some(it))));
+                let p99 = step
+                    .plotted_us()
+                    .p99
+                    .map(|_| format!(", with a p99 of {}", step.latency_text(Percentile::P99)));
                 let (rate, p99) = (rate(step.ok_per_second), p99.unwrap_or_default());
                 let how = if step.asked_per_second.is_none() { " in a closed loop" } else { "" };
                 format!("The highest sustained rate was {rate} operations/s{how}{p99}.")
@@ -82,7 +84,7 @@ impl Bench {
                 count(step.troubles.failed),
                 count(step.troubles.shed),
             ];
-            [&rates[..], &cells(&step.latency_us), &rest].concat()
+            [&rates[..], &Percentile::ALL.map(|it| step.latency_text(it)), &rest].concat()
         });
         let numbers = [&["offered", "ok/s"][..], &PERCENTILES, &["service p99", "failed", "shed"]];
         Table::new(&["step"], &numbers.concat(), rows.collect())
@@ -107,6 +109,9 @@ impl Bench {
         };
         let missing: u64 = self.steps.iter().map(|step| step.troubles.missing).sum();
         let error = self.steps.iter().find_map(|step| step.troubles.first_error.as_ref());
+        let estimates = || self.steps.iter().filter_map(|step| step.estimated);
+        let estimated: u64 = estimates().map(|it| it.count).sum();
+        let lower_bounds: u64 = estimates().map(|it| it.lower_bounds).sum();
         let notes = [
             at(|step| step.saturated).map(|at| format!("Saturated at {at}: the rate was not reached.")),
             at(|step| step.missed_threshold).map(|at| format!("A threshold was missed at {at}.")),
@@ -118,14 +123,37 @@ impl Bench {
             }),
             at(|step| step.asked_per_second.is_none())
                 .map(|_| "A closed loop waits for replies, so its percentiles hide stalls.".into()),
-            at(|step| step.troubles.failed + step.troubles.shed > 0)
-                .map(|_| "Failed and shed (never sent) operations are in no percentile of the table.".into()),
-            at(|step| step.latency_us.p999.is_none())
+            (estimated > 0).then(|| {
+                format!(
+                    "Percentiles include estimates (≈) for {}, from the scheduled time until the node next answered. Plots and \
+                     HDR files include them too; thresholds count them as infinitely slow.",
+                    counted(estimated, "timed-out or shed operation")
+                )
+            }),
+            (lower_bounds > 0).then(|| {
+                format!("A node did not answer again, so the estimates include {} (≥).", counted(lower_bounds, "lower bound"))
+            }),
+            at(|step| step.due > step.plotted_us().count)
+                .map(|_| "Operations that failed with an error reply are in no percentile.".into()),
+            at(|step| step.plotted_us().p999.is_none())
                 .map(|_| "A dash: fewer than ten operations lie beyond the percentile.".into()),
             (missing > 0).then(|| format!("{} lacked an acknowledged record.", counted(missing, "read"))),
             error.map(|error| format!("The first error: {error}")),
         ];
         notes.into_iter().flatten().collect()
+    }
+}
+
+impl Step {
+    /// Formats a percentile, with a mark if estimates have changed it.
+    pub(super) fn latency_text(&self, percentile: Percentile) -> String {
+        let us = self.plotted_us().at(percentile);
+        let mark = match self.estimated.filter(|_| us != self.latency_us.at(percentile)) {
+            Some(estimated) if estimated.lower_bounds > 0 => "≥",
+            Some(_) => "≈",
+            None => "",
+        };
+        format!("{mark}{}", latency(us))
     }
 }
 

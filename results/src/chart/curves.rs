@@ -25,7 +25,7 @@ pub(crate) struct Axis {
 pub(crate) struct Curve {
     /// CSS classes for colour and dashes.
     pub(crate) class: String,
-    /// Both values of each point, and its tooltip.
+    /// Both values of each point, and its tooltip. A point without a tooltip gets no dot.
     pub(crate) points: Vec<(f64, f64, String)>,
 }
 
@@ -82,7 +82,9 @@ pub(crate) fn curves(x: &Axis, y: &Axis, curves: &[Curve]) -> String {
         let placed: Vec<_> = points.iter().map(|(x, y, _)| (across(*x), up(*y))).collect();
         svg.path(&format!("line {class}"), &polyline(&placed));
         for (centre, (_, _, tooltip)) in placed.into_iter().zip(points) {
-            svg.dot(&format!("dot {class}"), centre, tooltip);
+            if !tooltip.is_empty() {
+                svg.dot(&format!("dot {class}"), centre, tooltip);
+            }
         }
     }
     svg.finish()

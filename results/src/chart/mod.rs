@@ -9,6 +9,7 @@
 //! interval  the operations of one witness
 //! cycle     the transactions of a cycle and their dependencies, placed by `ring`
 //! curves    small charts of sweeps and benchmarks
+//! spectrum  latency by percentile
 //! ```
 //!
 //! Colours are CSS classes that the page's style sheet defines, so that a chart fits light mode, dark mode and print.
@@ -28,6 +29,7 @@ mod ring;
 mod scale;
 #[cfg(test)]
 mod snapshot_tests;
+mod spectrum;
 mod svg;
 mod throughput;
 
@@ -38,6 +40,7 @@ pub(crate) use frame::Run;
 pub(crate) use interval::interval_diagram;
 pub(crate) use latency::latency_over_time;
 pub(crate) use ring::Shape;
+pub(crate) use spectrum::{percentile_axis, spectrum, spectrum_curve};
 pub(crate) use throughput::throughput_over_time;
 
 /// Width of every chart of a run, in SVG units.

@@ -14,14 +14,18 @@
 
 use std::fmt::Write as _;
 
+use crate::latency::estimates::Unmeasured;
 use crate::latency::percentiles::Latencies;
 
 const LINES_A_HALVING: u32 = 5;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
-/// Formats the distribution of some latencies.
-pub(crate) fn percentile_distribution(Latencies(histogram): &Latencies) -> String {
+/// Formats the distribution of some latencies. Comments at the end count the `unmeasured` operations.
+pub(crate) fn percentile_distribution(
+    Latencies(histogram): &Latencies,
+    unmeasured: Unmeasured,
+) -> String {
     let mut text = "       Value     Percentile TotalCount 1/(1-Percentile)\n\n".to_owned();
     let mut count = 0;
     for step in histogram.iter_quantiles(LINES_A_HALVING) {
@@ -45,6 +49,9 @@ pub(crate) fn percentile_distribution(Latencies(histogram): &Latencies) -> Strin
     writeln!(text, "#[Max     = {max:12.3}, Total count    = {total:12}]").expect(IN_MEMORY);
     writeln!(text, "#[Buckets = {buckets:12}, SubBuckets     = {sub_buckets:12}]")
         .expect(IN_MEMORY);
+    for comment in unmeasured.comments() {
+        writeln!(text, "#{comment}").expect(IN_MEMORY);
+    }
     text
 }
 

@@ -98,6 +98,11 @@ impl Latencies {
         self.0.record(nanoseconds).expect("the histogram resizes itself");
     }
 
+    /// Adds `count` equal samples.
+    pub(crate) fn record_many(&mut self, nanoseconds: u64, count: u64) {
+        self.0.record_n(nanoseconds, count).expect("the histogram resizes itself");
+    }
+
     /// Returns the number of samples.
     pub fn count(&self) -> u64 {
         self.0.len()

@@ -14,7 +14,7 @@
 //! they were due (`register.fault.pause`, `register.fault.none`). HdrHistogram's tools read the lines without a tag unless they are told another one.
 //! Values are nanoseconds with three significant digits. `Interval_Max` is in milliseconds, as is the output of
 //! HdrHistogram's tools, because they also divide by a million. In an open loop, latencies count from when an operation
-//! was due. Operations that failed are left out: they are counted in the summary, and their latency means nothing.
+//! was due. Timed-out and shed operations are included as [`estimates`], also tagged `register.estimated`.
 //!
 //! Source: HistogramLogWriter of HdrHistogram (Gil Tene), log format 1.3.
 
@@ -27,11 +27,11 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 use jiff::Timestamp;
 
+use crate::latency::estimates::{self, Basis, Unmeasured};
+use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::Latencies;
-use crate::run::measured::{due, latency};
 use crate::run::under_faults::in_force;
 use crate::run::windows;
-use crate::text::wording;
 
 const SECOND: u64 = 1_000_000_000;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
@@ -40,7 +40,9 @@ const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
 /// are of all operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LatencyLog {
-    intervals: BTreeMap<(u64, String), Vec<u64>>,
+    /// Each latency comes with its number of operations.
+    intervals: BTreeMap<(u64, String), Vec<(u64, u64)>>,
+    unmeasured: Unmeasured,
 }
 
 /// An error of the encoder. The message continues "failed to …".
@@ -49,41 +51,60 @@ pub struct LatencyLog {
 pub struct LatencyLogError(String);
 
 impl LatencyLog {
-    /// Collects the latencies of every operation in `history` that ended `ok`.
+    /// Collects the latencies of the operations that ended `ok`, and estimates for timed-out and shed ones.
     pub fn of(history: &History) -> LatencyLog {
-        let (faults, last) = (history.faults(), windows::last_moment(history));
-        let mut measured = BTreeMap::<(u64, [&str; 3]), Vec<u64>>::new();
-        for operation in history.operations() {
-            let (Some(latency), Some(ended)) = (latency(operation), operation.ended) else {
-                continue;
-            };
-            let workload = wording::workload(operation);
-            let is_by_fault = !faults.is_empty() && operation.f != Function::ReadReplica;
-            let kinds = is_by_fault.then(|| in_force(&faults, due(operation), last));
+        let faults = history.faults();
+        let last = windows::last_moment(history);
+        let estimates = estimates::of_history(history);
+        let unmeasured = Unmeasured::of_history(history, &estimates);
+        let samples: Vec<_> = estimates::measured(history).chain(estimates).collect();
+        let mut by_tag = BTreeMap::<(u64, [&str; 3]), Vec<(u64, u64)>>::new();
+        for sample in &samples {
+            let workload: &str = &sample.workload;
+            let function = sample.function.map_or("shed", Function::name);
+            let is_by_fault = !faults.is_empty() && sample.function != Some(&Function::ReadReplica);
+            let kinds = is_by_fault.then(|| in_force(&faults, sample.due, last));
             let by_fault = kinds.into_iter().flatten().map(|kind| [workload, "fault", kind]);
-            for of in
-                by_fault.chain([[""; 3], [workload, "", ""], [workload, operation.f.name(), ""]])
-            {
-                measured.entry((ended / SECOND, of)).or_default().push(latency);
+            let estimated =
+                (sample.basis != Basis::Measured).then_some([workload, estimates::TAG, ""]);
+            let general = [[""; 3], [workload, "", ""], [workload, function, ""]];
+            let second = sample.due.saturating_add(sample.latency) / SECOND;
+            for parts in by_fault.chain(estimated).chain(general) {
+                by_tag.entry((second, parts)).or_default().push((sample.latency, sample.count));
             }
         }
-        let tagged = measured.into_iter().map(|((second, of), all)| ((second, tag(&of)), all));
-        LatencyLog { intervals: tagged.collect() }
+        let tagged = by_tag.into_iter().map(|((second, parts), all)| ((second, tag(&parts)), all));
+        LatencyLog { intervals: tagged.collect(), unmeasured }
+    }
+
+    /// Formats the distribution of all operations, for `latency.hgrm`.
+    pub(crate) fn distribution(&self) -> String {
+        let untagged = self.intervals.iter().filter(|((_, tag), _)| tag.is_empty());
+        percentile_distribution(&histogram(untagged.flat_map(|(_, it)| it)), self.unmeasured)
     }
 
     /// Encodes the log as text. `started` is the wall-clock time at which the run began.
     pub fn encode(&self, started: Timestamp) -> Result<Vec<u8>, LatencyLogError> {
         let lines = self.intervals.iter().map(|((second, tag), latencies)| {
             let span = Duration::from_secs(*second)..Duration::from_secs(second + 1);
-            (span, tag.clone(), latencies.iter().copied().collect())
+            (span, tag.clone(), histogram(latencies.iter()))
         });
-        encode(started, lines)
+        encode(started, self.unmeasured, lines)
     }
+}
+
+fn histogram<'s>(samples: impl Iterator<Item = &'s (u64, u64)>) -> Latencies {
+    let mut latencies = Latencies::default();
+    for &(nanoseconds, count) in samples {
+        latencies.record_many(nanoseconds, count);
+    }
+    latencies
 }
 
 /// Encodes a log of these lines, each with its time since `started` and its tag, which may be empty.
 pub(crate) fn encode(
     started: Timestamp,
+    unmeasured: Unmeasured,
     lines: impl Iterator<Item = (Range<Duration>, String, Latencies)>,
 ) -> Result<Vec<u8>, LatencyLogError> {
     let mut bytes = Vec::new();
@@ -96,6 +117,9 @@ pub(crate) fn encode(
         .with_max_value_divisor(NANOSECONDS_A_MILLISECOND)
         .begin_log_with(&mut bytes, &mut serializer)
         .map_err(|error| LatencyLogError(error.to_string()))?;
+    for comment in unmeasured.comments() {
+        log.write_comment(&comment).map_err(|error| LatencyLogError(error.to_string()))?;
+    }
     for (span, tag, Latencies(histogram)) in lines {
         let tag = Tag::new(&tag).filter(|_| !tag.is_empty());
         log.write_histogram(&histogram, span.start, span.end.saturating_sub(span.start), tag)

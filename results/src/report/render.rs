@@ -13,13 +13,11 @@ use checker::{Finding, History, HistoryError};
 use serde::Serialize;
 
 use crate::known::{KnownFailure, KnownOutcome};
-use crate::latency::percentile_distribution::percentile_distribution;
 use crate::report::html::html;
 use crate::report::junit::{JunitError, junit};
 use crate::report::latency_log::{LatencyLog, LatencyLogError};
 use crate::report::markdown::markdown;
 use crate::run::directory::{DirectoryError, RunDirectory, read, write_report};
-use crate::run::measured::latency;
 use crate::run::run_info::RunInfo;
 use crate::run::summary::Summary;
 use crate::timeline::timeline;
@@ -82,10 +80,9 @@ pub fn render_with_known(
     write_report(&dir.summary(), &json(&summary))?;
     write_report(&dir.report_md(), markdown(&summary, findings).as_bytes())?;
     write_report(&dir.junit(), junit(&summary, &summary.unlisted(findings))?.as_bytes())?;
-    let log = LatencyLog::of(history).encode(info.started)?;
-    write_report(&dir.latency_log(), &log)?;
-    let latencies = history.operations().iter().filter_map(latency).collect();
-    write_report(&dir.latency_distribution(), percentile_distribution(&latencies).as_bytes())?;
+    let log = LatencyLog::of(history);
+    write_report(&dir.latency_log(), &log.encode(info.started)?)?;
+    write_report(&dir.latency_distribution(), log.distribution().as_bytes())?;
     write_report(&dir.report_html(), html(dir, &summary, history, findings)?.as_bytes())?;
     let name = format!("{}, seed {}", info.suite, info.seed);
     write_report(&dir.timeline(), timeline(&name, history, findings, None)?.as_bytes())?;

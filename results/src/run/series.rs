@@ -6,8 +6,7 @@
 
 use checker::{Function, History, Operation, Outcome};
 
-use crate::latency::quantiles::quantile;
-use crate::run::measured::{due, latency};
+use crate::latency::estimates;
 use crate::run::summary::Counts;
 use crate::run::windows;
 use crate::text::wording;
@@ -31,7 +30,7 @@ pub(crate) struct Series {
 pub(crate) struct Bucket {
     /// Number of operations by outcome.
     pub(crate) counts: Counts,
-    /// Latencies of the operations that were due here and ended `ok`, if there are any.
+    /// Latencies of the operations that were due here: measured, or estimated for timed-out and shed ones.
     pub(crate) latency: Option<BucketLatency>,
 }
 
@@ -51,7 +50,8 @@ impl Series {
     pub(crate) fn of(history: &History, workload: &str) -> Series {
         let last = windows::last_moment(history);
         let width = bucket_width(last);
-        let mut buckets = vec![(Counts::default(), Vec::<u64>::new()); (last / width) as usize + 1];
+        let mut buckets =
+            vec![(Counts::default(), Vec::<(u64, u64)>::new()); (last / width) as usize + 1];
         // Final reads ask every node for every key, and nodes that are no replica of the key refuse. These refusals
         // are no failures of the store.
         let is_refusal = |operation: &&Operation| {
@@ -61,7 +61,10 @@ impl Series {
         for operation in operations.filter(|it| !is_refusal(it)) {
             let at = (operation.ended.unwrap_or(operation.began) / width) as usize;
             buckets[at].0.add(&operation.outcome);
-            buckets[(due(operation) / width) as usize].1.extend(latency(operation));
+        }
+        let samples = estimates::measured(history).chain(estimates::of_history(history));
+        for sample in samples.filter(|it| it.workload == workload) {
+            buckets[(sample.due / width) as usize].1.push((sample.latency, sample.count));
         }
         let finish = |(counts, latencies)| Bucket { counts, latency: BucketLatency::of(latencies) };
         Series { width, buckets: buckets.into_iter().map(finish).collect() }
@@ -87,10 +90,18 @@ impl Series {
 }
 
 impl BucketLatency {
-    fn of(mut nanoseconds: Vec<u64>) -> Option<BucketLatency> {
-        nanoseconds.sort_unstable();
-        let max = *nanoseconds.last()?;
-        let at = |per_mille| quantile(&nanoseconds, per_mille);
+    /// Takes latencies in nanoseconds, each with its number of operations.
+    fn of(mut samples: Vec<(u64, u64)>) -> Option<BucketLatency> {
+        samples.sort_unstable();
+        let max = samples.last()?.0;
+        let total: u128 = samples.iter().map(|it| u128::from(it.1)).sum();
+        let at = |per_mille: u128| {
+            let mut seen = 0;
+            samples.iter().find_map(|&(nanoseconds, count)| {
+                seen += u128::from(count);
+                (seen * 1000 >= total * per_mille).then_some(nanoseconds)
+            })
+        };
         Some(BucketLatency { p50: at(500)?, p99: at(990)?, max })
     }
 }

@@ -18,6 +18,8 @@ mod script;
 #[cfg(test)]
 mod snapshot;
 #[cfg(test)]
+mod stalls;
+#[cfg(test)]
 mod sweeps;
 #[cfg(test)]
 mod texts;

@@ -161,18 +161,16 @@ fn nothing_a_run_wrote_becomes_part_of_the_page() {
 }
 
 #[test]
-fn a_latency_log_read_back_counts_every_ok_operation_once() {
+fn a_latency_log_read_back_counts_every_ok_or_unanswered_operation_once() {
     let run = sample::valid(7, 10, 400);
     let log = LatencyLog::of(&run.history).encode(run.info.started).unwrap();
-    let mut expected = BTreeMap::<String, (u64, u64)>::new();
-    for operation in run.history.operations() {
-        if let Outcome::Ok(_) = operation.outcome {
-            let keyspace = operation.key.as_deref().unwrap().split(':').next().unwrap();
-            for tag in [String::new(), keyspace.to_owned(), format!("{keyspace}.{}", operation.f)] {
-                let slot = expected.entry(tag).or_default();
-                slot.0 += 1;
-                slot.1 = slot.1.max(operation.ended.unwrap() - operation.began);
-            }
+    let mut expected = BTreeMap::<String, u64>::new();
+    for operation in run.history.operations().iter().filter(|it| it.outcome != Outcome::Fail) {
+        let keyspace = operation.key.as_deref().unwrap().split(':').next().unwrap();
+        let tags = [String::new(), keyspace.to_owned(), format!("{keyspace}.{}", operation.f)];
+        let estimated = (!operation.is_ok()).then(|| format!("{keyspace}.estimated"));
+        for tag in tags.into_iter().chain(estimated) {
+            *expected.entry(tag).or_default() += 1;
         }
     }
     let mut found = read_back(&log);
@@ -180,24 +178,16 @@ fn a_latency_log_read_back_counts_every_ok_operation_once() {
         assert!(workload.under_faults.len() > 1, "the run must have faults");
         for (kind, under) in workload.under_faults {
             let logged = found.remove(&format!("{name}.fault.{kind}")).map_or(0, |it| it.0);
-            assert_eq!(logged, under.operations.ok, "{name} under {kind}");
+            assert_eq!(logged, under.operations.ok + under.operations.info, "{name} under {kind}");
         }
     }
-    assert_eq!(
-        expected.len(),
-        8,
-        "all, two keyspaces, two functions of each, and final reads: {expected:?}"
-    );
-    assert_eq!(found.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>());
-    for (tag, (count, max_ms)) in found {
-        assert_eq!(count, expected[&tag].0, "{tag}");
-        let off = max_ms / (expected[&tag].1 as f64 / 1e6);
-        assert!((0.998..1.002).contains(&off), "{tag}: {max_ms} ms is off by {off}");
-    }
+    assert!(expected.contains_key("register.estimated"), "{expected:?}");
+    let counts: BTreeMap<_, _> = found.into_iter().map(|(tag, (count, _))| (tag, count)).collect();
+    assert_eq!(counts, expected);
 }
 
 #[test]
-fn the_distribution_of_latencies_ends_with_the_slowest_of_all_ok_operations() {
+fn the_distribution_of_latencies_ends_with_the_slowest_operation_of_the_log() {
     let run = sample::valid(7, 10, 400);
     let (dir, summary) = rendered("distribution", &run);
     let text = fs::read_to_string(dir.latency_distribution()).unwrap();
@@ -208,15 +198,17 @@ fn the_distribution_of_latencies_ends_with_the_slowest_of_all_ok_operations() {
         .map(|line| line.split_whitespace().map(|cell| cell.parse().unwrap()).collect())
         .collect();
     assert!(lines.is_sorted_by_key(|line| (line[0], line[1], line[2])), "{text}");
-    let latency = summary.latency_us.unwrap();
+    let (logged, max_ms) = read_back(&fs::read(dir.latency_log()).unwrap())[""];
+    let estimated = logged - summary.latency_us.unwrap().count;
+    assert!(text.contains(&format!("#[Estimated = {estimated} ")), "{text}");
     let [max, quantile, count] = lines.last().unwrap()[..] else { panic!("{text}") };
-    assert_eq!((quantile, count), (1.0, latency.count as f64));
-    assert!((max / (latency.max as f64 / 1e3) - 1.0).abs() < 0.002, "{max} ms, {latency:?}");
+    assert_eq!((quantile, count), (1.0, logged as f64));
+    assert!((max / max_ms - 1.0).abs() < 0.002, "{max} ms, not {max_ms}");
 }
 
 /// Reads a log with the parser of the `hdrhistogram` crate. Returns the count and the maximum in milliseconds for each
 /// tag, which is empty for all operations.
-fn read_back(log: &[u8]) -> BTreeMap<String, (u64, f64)> {
+pub(crate) fn read_back(log: &[u8]) -> BTreeMap<String, (u64, f64)> {
     let mut found = BTreeMap::<String, (u64, f64)>::new();
     for entry in IntervalLogIterator::new(log) {
         let LogEntry::Interval(interval) = entry.unwrap() else { continue };

@@ -17,10 +17,12 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A source of operations, which also takes their results.
 pub(super) trait Demand {
-    /// Takes an operation that is due, for a connection that has had room since `free_since`.
-    fn take(&mut self, now: Instant, free_since: Instant) -> Option<InFlight>;
+    /// Takes an operation that is due, for a connection to `node` that has had room since `free_since`.
+    fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight>;
     /// Takes the result of an operation.
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant);
+    /// Takes an operation that timed out or lost its connection.
+    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant);
     /// Is called regularly, also while no connection has room.
     fn tick(&mut self, now: Instant);
     /// Returns when the next operation is due, if that depends on the time.
@@ -33,12 +35,15 @@ pub(super) trait Demand {
 #[derive(Clone, Copy)]
 pub(super) struct InFlight {
     pub(super) operation: Operation,
+    /// The index of the server that got it.
+    pub(super) node: usize,
     pub(super) due: Instant,
     pub(super) sent: Instant,
 }
 
 pub(super) struct Connection {
     protocol: Protocol,
+    node: usize,
     server: SocketAddr,
     timeout: Duration,
     state: State,
@@ -54,12 +59,17 @@ enum State {
 }
 
 impl Connection {
-    pub(super) async fn open(benchmark: &Benchmark, server: SocketAddr) -> io::Result<Connection> {
+    pub(super) async fn open(
+        benchmark: &Benchmark,
+        node: usize,
+        server: SocketAddr,
+    ) -> io::Result<Connection> {
         let (protocol, depth) = (benchmark.protocol.clone(), benchmark.pipeline as usize);
         let state = State::Open(connect(&protocol, server, benchmark.timeout).await?);
         let free = (0..depth).map(|ticket| (ticket, Instant::now())).collect();
         Ok(Connection {
             protocol,
+            node,
             server,
             timeout: benchmark.timeout,
             state,
@@ -90,7 +100,7 @@ impl Connection {
         let State::Open(pipeline) = &mut self.state else { return false };
         let room = self.free.len();
         while let Some(&(ticket, since)) = self.free.last()
-            && let Some(flight) = demand.take(*now, since)
+            && let Some(flight) = demand.take(self.node, *now, since)
         {
             pipeline.send(ticket, flight.operation.request, records);
             self.slots[ticket] = Some(flight);
@@ -148,7 +158,7 @@ impl Connection {
         for (ticket, slot) in self.slots.iter_mut().enumerate() {
             let Some(flight) = slot.take() else { continue };
             self.free.push((ticket, now));
-            demand.complete(flight, Response::Failed(why.to_owned()), now);
+            demand.abandon(flight, why, now);
         }
         let (protocol, server, timeout) = (self.protocol.clone(), self.server, self.timeout);
         self.state = State::Connecting(Box::pin(async move {

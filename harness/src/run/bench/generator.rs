@@ -42,9 +42,10 @@ impl Generator {
         let prepared =
             async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(servers[0])).await? };
         prepared.await.with_context(|| format!("failed to prepare {}", servers[0]))?;
-        let servers = servers.iter().cycle().take(benchmark.connections as usize);
-        let opened = servers.map(async |&server| {
-            Connection::open(benchmark, server)
+        let servers =
+            servers.iter().copied().enumerate().cycle().take(benchmark.connections as usize);
+        let opened = servers.map(async |(node, server)| {
+            Connection::open(benchmark, node, server)
                 .await
                 .with_context(|| format!("failed to connect to {server}"))
         });

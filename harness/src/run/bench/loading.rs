@@ -41,9 +41,9 @@ impl Loading<'_> {
 }
 
 impl Demand for Loading<'_> {
-    fn take(&mut self, now: Instant, _: Instant) -> Option<InFlight> {
+    fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
         let operation = if self.is_over(now) { None } else { self.operations.load() };
-        Some(InFlight { operation: operation?, due: now, sent: now })
+        Some(InFlight { operation: operation?, node, due: now, sent: now })
     }
 
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
@@ -53,6 +53,10 @@ impl Demand for Loading<'_> {
             Response::Missing => "a write was answered with nil".clone_into(&mut self.last_error),
             Response::Failed(error) => self.last_error = error,
         }
+    }
+
+    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant) {
+        self.complete(flight, Response::Failed(error.to_owned()), now);
     }
 
     fn tick(&mut self, now: Instant) {

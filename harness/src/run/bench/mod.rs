@@ -10,10 +10,14 @@
 mod connection;
 mod generator;
 mod loading;
+#[cfg(test)]
+mod simulation_tests;
+mod stalls;
 mod step;
 
 use std::net::SocketAddr;
 use std::sync::mpsc::Sender;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use checker::Verdict;
@@ -24,6 +28,7 @@ use workloads::bench::Operations;
 
 use self::generator::Generator;
 use self::loading::Loading;
+use self::stalls::Probing;
 use self::step::Measurement;
 use crate::cluster::Cluster;
 use crate::cluster::tasks::{block_on, spawn_blocking};
@@ -32,7 +37,10 @@ use crate::plan::bench::{Benchmark, Pace, Ramp};
 use crate::plan::seed::Seed;
 
 /// How long a server may take to accept a connection before the measurement.
-const CONNECT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+/// After a step, silent nodes are probed for this many request timeouts, up to a maximum.
+const PROBING_TIMEOUTS: u32 = 5;
+const PROBING_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
 pub(crate) struct Session {
@@ -128,7 +136,13 @@ impl Session {
     ) -> Result<Recording> {
         let mut measurement = Measurement::begin(self, operations, rate);
         generator.drive(&mut measurement).await?;
-        let mut recording = measurement.finish();
+        let (mut recording, mut stalls) = measurement.finish();
+        if !stalls.is_empty() {
+            let limit = self.probing_limit();
+            (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
+            generator.drive(&mut Probing::new(&mut stalls, Instant::now() + limit)).await?;
+        }
+        recording.estimates = stalls.finish(Instant::now());
         let is_missed = self.checks_of_step(&recording).any(|it| it.verdict == Verdict::Invalid);
         recording.missed_threshold = is_missed;
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
@@ -140,6 +154,10 @@ impl Session {
             step.ok_per_second
         ));
         Ok(recording)
+    }
+
+    fn probing_limit(&self) -> Duration {
+        PROBING_MAX.min(self.benchmark.timeout * PROBING_TIMEOUTS)
     }
 
     /// Returns the step with the highest rate that was sustained within the thresholds, or else the lowest tried.

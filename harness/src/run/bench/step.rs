@@ -12,13 +12,14 @@ use std::ops::Range;
 use std::time::Duration;
 
 use results::Latencies;
-use results::bench::{Interval, Recording};
+use results::bench::{Interval, Recording, Slot, reports_no_reply};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
-use workloads::bench::{Kind, Operations, Response};
+use workloads::bench::{Kind, Operations, Protocol, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
+use super::stalls::Stalls;
 use crate::plan::bench::{Benchmark, Intervals};
 use crate::plan::suite::Rate;
 use crate::run::arrivals::{LATE, Times};
@@ -38,6 +39,7 @@ pub(super) struct Measurement<'s> {
     processor_at_start: Duration,
     next_report: Instant,
     recording: Recording,
+    stalls: Stalls,
 }
 
 impl<'s> Measurement<'s> {
@@ -68,6 +70,7 @@ impl<'s> Measurement<'s> {
             interval,
             processor_at_start: processor_time(),
             next_report: start + REPORT_EVERY,
+            stalls: Stalls::new(start),
             recording: Recording {
                 asked_per_second: rate,
                 duration,
@@ -78,9 +81,29 @@ impl<'s> Measurement<'s> {
         }
     }
 
-    pub(super) fn finish(self) -> Recording {
+    /// Returns the recording without its estimates, and the operations that get one.
+    pub(super) fn finish(self) -> (Recording, Stalls) {
         let busy = processor_time().saturating_sub(self.processor_at_start);
-        Recording { generator_busy: busy.div_duration_f64(self.start.elapsed()), ..self.recording }
+        let generator_busy = busy.div_duration_f64(self.start.elapsed());
+        (Recording { generator_busy, ..self.recording }, self.stalls)
+    }
+
+    /// Returns the index of the interval in which an operation was due, or `None` for the warm-up.
+    #[inline]
+    fn interval_of(&self, due: Instant) -> Option<usize> {
+        let since = due.checked_duration_since(self.measured.start)?;
+        Some(
+            (since.div_duration_f64(self.interval) as usize)
+                .min(self.recording.intervals.len() - 1),
+        )
+    }
+
+    fn count_failure(&mut self, flight: InFlight, error: &str) {
+        self.operations.complete(flight.operation, false);
+        if flight.due >= self.measured.start {
+            self.recording.troubles.failed += 1;
+            self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
+        }
     }
 
     /// Takes the next time of an open loop, if it is at least `overdue` ago.
@@ -93,13 +116,16 @@ impl<'s> Measurement<'s> {
 
     fn shed(&mut self, now: Instant) {
         while let Some(due) = self.pop(now, self.session.benchmark.timeout) {
-            self.recording.troubles.shed += u64::from(self.measured.contains(&due));
+            if let Some(interval) = self.interval_of(due) {
+                self.recording.troubles.shed += 1;
+                self.stalls.add(None, Slot::new(interval, None), due);
+            }
         }
     }
 }
 
 impl Demand for Measurement<'_> {
-    fn take(&mut self, now: Instant, free_since: Instant) -> Option<InFlight> {
+    fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight> {
         let due = if self.schedule.is_some() {
             self.shed(now);
             self.pop(now, Duration::ZERO)?
@@ -108,25 +134,39 @@ impl Demand for Measurement<'_> {
         };
         let is_late = now > due.max(free_since) + LATE && self.measured.contains(&due);
         self.recording.troubles.late += u64::from(is_late);
-        Some(InFlight { operation: self.operations.draw(), due, sent: now })
+        let mut operation = self.operations.draw();
+        if matches!(self.session.benchmark.protocol, Protocol::Siblings(_)) {
+            // Every write already reads first, so a read-modify-write needs no read of its own.
+            operation = operation.rest().unwrap_or(operation);
+        }
+        Some(InFlight { operation, node, due, sent: now })
     }
 
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
-        let Recording { completed, troubles, intervals, service_times, .. } = &mut self.recording;
-        let is_ok = !matches!(response, Response::Failed(_));
-        self.operations.complete(flight.operation, is_ok);
-        *completed += u64::from(is_ok && self.measured.contains(&now));
-        let Some(since) = flight.due.checked_duration_since(self.measured.start) else { return };
-        if let Response::Failed(error) = response {
-            troubles.failed += 1;
-            troubles.first_error.get_or_insert(error);
-            return;
+        if let Response::Failed(error) = &response {
+            if reports_no_reply(error) {
+                return self.abandon(flight, error, now);
+            }
+            self.stalls.note_answer(flight.node, now);
+            return self.count_failure(flight, error);
         }
-        troubles.missing += u64::from(response == Response::Missing);
-        let at = (since.div_duration_f64(self.interval) as usize).min(intervals.len() - 1);
-        intervals[at].latencies[flight.operation.kind as usize]
+        self.stalls.note_answer(flight.node, now);
+        self.operations.complete(flight.operation, true);
+        self.recording.completed += u64::from(self.measured.contains(&now));
+        let Some(interval) = self.interval_of(flight.due) else { return };
+        let Recording { troubles, intervals, service_times, .. } = &mut self.recording;
+        troubles.missing += u64::from(matches!(response, Response::Missing));
+        intervals[interval].latencies[flight.operation.kind as usize]
             .record((now - flight.due).as_nanos() as u64);
         service_times.record((now - flight.sent).as_nanos() as u64);
+    }
+
+    fn abandon(&mut self, flight: InFlight, error: &str, _: Instant) {
+        self.count_failure(flight, error);
+        if let Some(interval) = self.interval_of(flight.due) {
+            let slot = Slot::new(interval, Some(flight.operation.kind as usize));
+            self.stalls.add(Some(flight.node), slot, flight.due);
+        }
     }
 
     fn tick(&mut self, now: Instant) {

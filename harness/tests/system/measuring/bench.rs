@@ -1,13 +1,14 @@
 //! Tests `schism bench` against servers whose behaviour is known, and against real ones.
 
-use std::sync::Arc;
+use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
 use results::bench::{Bench, Step};
 
-use super::{Scratch, browser, echo};
+use super::{Scratch, browser, echo, known_delays};
 use crate::require;
 
 const OK: Option<&str> = Some("+OK\r\n");
@@ -65,6 +66,110 @@ fn every_operation_that_is_due_is_answered_failed_or_shed() {
     assert!(step.latency_us.count > 100, "the generator did not connect again");
 }
 
+/// Measures 100 operations on a server that stalls for 3 s, which outlasts both the step and the timeouts.
+fn measure_stall() -> Scratch {
+    let stall = Once::new();
+    let server = against(move |_| {
+        stall.call_once(|| std::thread::sleep(Duration::from_secs(3)));
+        OK
+    });
+    let load = "--skip-load --rates 200 --warm-up 0s --duration 500ms --timeout 1s";
+    let scratch = Scratch::new();
+    scratch.schism(&format!("{server} {load} --thresholds max=1h"), 1);
+    scratch
+}
+
+#[track_caller]
+fn assert_shows_stall(distribution: &str) {
+    let line = distribution.lines().find(|it| it.starts_with("#[Max")).expect(distribution);
+    let numbers: Vec<f64> = line.split([' ', ',', ']']).filter_map(|it| it.parse().ok()).collect();
+    assert!(numbers[0] >= 3000.0 && line.ends_with(" 100]"), "{line}");
+}
+
+#[test]
+fn files_and_plots_show_a_stall_that_outlasts_the_timeout() {
+    let scratch = measure_stall();
+    let read = |file: &str| scratch.read(&format!("runs/bench/bench/latest/{file}"));
+    assert_shows_stall(&read("latency.hgrm"));
+    assert_shows_stall(&read("step-1.hgrm"));
+    let count = result(&scratch, "bench").steps[0].estimated.unwrap().count;
+    for file in ["latency.hgrm", "step-1.hgrm", "latency.hlog"] {
+        assert!(read(file).contains(&format!("#[Estimated = {count} ")), "{file}");
+    }
+    assert!(read("report.html").contains(&format!("</i>step 1: 200/s, {count} estimated")));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_log_processor_of_hdrhistogram_shows_the_stall() {
+    require::program("java");
+    let jar = require::program("/usr/share/java/hdrhistogram.jar");
+    let scratch = measure_stall();
+    for options in [&[][..], &["-tag", "step-1"][..]] {
+        let mut java = Command::new("java");
+        java.arg("-cp").arg(&jar).arg("org.HdrHistogram.HistogramLogProcessor").args(options);
+        java.arg("-i").arg(scratch.path("runs/bench/bench/latest/latency.hlog"));
+        assert_shows_stall(&String::from_utf8_lossy(&java.output().unwrap().stdout));
+    }
+    browser::look_at(&scratch.path("runs/bench/bench/latest/report.html"), 4);
+}
+
+/// How much a machine adds to the delays is a question for the benchmark `generator`.
+#[test]
+#[ignore = "slow tier"]
+fn no_percentile_understates_known_delays() {
+    let server = format!("bench --address {}", known_delays::serve().unwrap());
+    let latency = step(&server, known_delays::LOAD, 0).latency_us;
+    println!("{latency:?}");
+    for (percentile, expected_us) in known_delays::EXPECTED_US {
+        assert!(latency.at(percentile) >= Some(expected_us), "{percentile}");
+    }
+}
+
+#[test]
+fn writes_under_siblings_replace_what_they_have_read() {
+    let scratch = Scratch::new();
+    let cluster = "{ nodes: 1, timeout: 20s, keyspaces: { k: { policy: siblings, n: 1, r: 1, w: 1, max-siblings: 2 } } }";
+    scratch.write("b.yaml", &format!("suite: b\ncluster: {cluster}\n"));
+    // Without contexts, the third write would exceed `max-siblings`.
+    let load = "--records 1 --connections 1 --rates 100 --warm-up 0s --duration 300ms --timeout 1m";
+    let mix = "--mix read=1,update=1,read-modify-write=1,scan=1 --seed 1";
+    let output = scratch.schism(&format!("bench b.yaml {load} {mix} --thresholds errors=0"), 0);
+    let step = result(&scratch, "b").steps.remove(0);
+    assert_eq!((step.operations.len(), step.troubles.missing), (4, 0), "{output}");
+}
+
+#[test]
+fn options_override_the_keyspace_or_say_why_they_cannot() {
+    let scratch = Scratch::new();
+    let load = "--records 1 --connections 1 --rates 20 --warm-up 0s --duration 1s --timeout 1m";
+    scratch.schism(&format!("bench --policy siblings -n 4 -r 1 {load}"), 0);
+    let run = result(&scratch, "bench").run;
+    assert_eq!(run.nodes.len(), 4);
+    let target = &run.configuration["target"];
+    assert!(target.contains("siblings") && target.contains("N=4 R=1 W=3"), "{target}");
+    for (line, expected) in [
+        ("bench -w 4".to_owned(), "cannot benchmark { policy: register, n: 3, r: 2, w: 4 }"),
+        ("bench etcd -r 1".to_owned(), "need the bundled store"),
+        (against(|_| OK) + " -r 1", "cannot change the servers at --address"),
+    ] {
+        let output = scratch.schism(&line, 254);
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+#[test]
+fn a_result_from_before_estimates_can_be_compared() {
+    let scratch = Scratch::new();
+    let earlier = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/bench-format-1/bench.json");
+    for side in ["before", "after"] {
+        std::fs::create_dir(scratch.path(side)).unwrap();
+        std::fs::copy(earlier, scratch.path(side).join(Bench::FILE)).unwrap();
+    }
+    let output = scratch.schism("compare before after", 0);
+    assert!(output.contains("100/s read p50"), "{output}");
+}
+
 #[test]
 fn the_warm_up_is_not_measured_and_errors_and_missing_records_are_counted() {
     let server = against(|request| match request {
@@ -79,6 +184,7 @@ fn the_warm_up_is_not_measured_and_errors_and_missing_records_are_counted() {
         2,
     );
     assert_eq!((step.due, step.troubles.failed, step.troubles.missing), (100, 4, 2));
+    assert_eq!(step.estimated.unwrap().count, 1, "only the lost connection has no reply");
     assert!(step.latency_us.p50.is_some() && step.latency_us.p90.is_none(), "{step:?}");
 }
 
@@ -129,10 +235,13 @@ fn a_rate_that_misses_a_threshold_is_not_called_sustained() {
 
 #[test]
 fn a_server_that_stops_answering_is_no_success() {
-    let server = against(|request| OK.filter(|_| request <= 10));
-    let said = Scratch::new()
-        .schism(&format!("{server} --rates 10,closed-loop --warm-up 0s --duration 1s"), 2);
+    let server = against(|request| OK.filter(|_| request <= 1));
+    let said = Scratch::new().schism(
+        &format!("{server} --rates 1,closed-loop --warm-up 0s --duration 1s --timeout 1s"),
+        2,
+    );
     assert!(said.contains("At closed loop: no operation was answered."), "{said}");
+    assert!(said.contains("A node did not answer again"), "{said}");
 }
 
 #[test]

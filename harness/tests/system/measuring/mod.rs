@@ -5,6 +5,8 @@ mod browser;
 #[path = "../../../benches/generator/echo.rs"]
 mod echo;
 mod explore;
+#[path = "../../../benches/generator/known_delays.rs"]
+mod known_delays;
 mod serve;
 mod sweep;
 

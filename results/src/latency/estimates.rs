@@ -1,0 +1,191 @@
+//! Estimated latencies of operations that timed out, lost their connection or were shed.
+//!
+//! These are the slowest operations, so a histogram without them shows no stall longer than the client's timeout. Each
+//! counts from when it was due until its node's first answer after the client gave up. If the node never answers again,
+//! it counts until the end of the observation, which is a *lower bound*.
+//!
+//! An error reply is an answer, but has no latency: a server could otherwise improve its percentiles by refusing work.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use checker::{Function, History, Operation, Outcome};
+
+use crate::run::measured::{due, latency};
+use crate::run::{load, windows};
+use crate::text::wording;
+
+/// The tag of interval log lines that hold only estimates.
+pub(crate) const TAG: &str = "estimated";
+/// A history counts shed operations in intervals of 100 ms, and names the middle of each.
+const HALF_SHED_INTERVAL_NS: u64 = 50_000_000;
+/// Parts of error messages that report a missing reply. `UNCERTAIN` is the bundled store's write timeout.
+const NO_REPLY: [&str; 8] = [
+    "no reply",
+    "timeout",
+    "timed out",
+    "deadline",
+    "uncertain",
+    "not sent",
+    "connection",
+    "broken pipe",
+];
+
+/// Whether an error message reports a timeout or a broken connection, as opposed to a refusal.
+pub fn reports_no_reply(error: &str) -> bool {
+    let error = error.to_ascii_lowercase();
+    NO_REPLY.iter().any(|part| error.contains(part))
+}
+
+/// How many operations of an HDR file were not measured.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Unmeasured {
+    pub(crate) estimated: u64,
+    /// The estimates whose node never answered again.
+    pub(crate) lower_bounds: u64,
+    /// Operations that got an error reply.
+    pub(crate) refused: u64,
+}
+
+impl Unmeasured {
+    /// Counts the operations of a run with these `estimates`.
+    pub(crate) fn of_history(history: &History, estimates: &[Sample<'_>]) -> Unmeasured {
+        let calls = history.operations().iter().filter(|it| it.f != Function::ReadReplica);
+        let add = |sum: u64, sample: &Sample<'_>| sum.saturating_add(sample.count);
+        Unmeasured {
+            estimated: estimates.iter().fold(0, add),
+            lower_bounds: estimates.iter().filter(|it| it.basis == Basis::LowerBound).fold(0, add),
+            refused: calls.filter(|it| !it.is_ok() && !is_unanswered(it)).count() as u64,
+        }
+    }
+
+    /// Returns a comment for each count that is not zero, without the leading `#`.
+    pub(crate) fn comments(self) -> Vec<String> {
+        let counts = [
+            (
+                "Estimated",
+                self.estimated,
+                "timed out or shed; counted until the node next answered",
+            ),
+            ("LowerBounds", self.lower_bounds, "estimates whose node did not answer again"),
+            ("Omitted", self.refused, "failed with an error reply"),
+        ];
+        let counts = counts.into_iter().filter(|(_, count, _)| *count > 0);
+        counts.map(|(name, count, meaning)| format!("[{name} = {count} ({meaning})]")).collect()
+    }
+}
+
+/// How a latency was determined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Basis {
+    Measured,
+    Estimated,
+    LowerBound,
+}
+
+/// The latency of `count` operations of a run. Times are in nanoseconds.
+#[derive(Clone, Debug)]
+pub(crate) struct Sample<'h> {
+    pub(crate) workload: Cow<'h, str>,
+    /// `None` for shed operations, which were never generated.
+    pub(crate) function: Option<&'h Function>,
+    pub(crate) due: u64,
+    pub(crate) latency: u64,
+    pub(crate) count: u64,
+    pub(crate) basis: Basis,
+}
+
+/// Returns the latencies of the operations that ended `ok`.
+pub(crate) fn measured(history: &History) -> impl Iterator<Item = Sample<'_>> {
+    history.operations().iter().filter_map(|it| Some(Sample::of(it, latency(it)?, Basis::Measured)))
+}
+
+/// Returns estimates for the operations of a run that got no reply or were shed.
+pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
+    let answers = Answers::of(history);
+    let mut samples = Vec::new();
+    let calls = history.operations().iter().filter(|it| it.f != Function::ReadReplica);
+    for operation in calls.filter(|it| is_unanswered(it)) {
+        let gave_up = operation.ended.unwrap_or(u64::MAX);
+        let (end, basis) = answers.first_since(gave_up, operation.node.as_slice());
+        samples.push(Sample::of(operation, end.saturating_sub(due(operation)), basis));
+    }
+    for group in load::arrivals(history).iter().filter(|it| !it.shed.is_empty()) {
+        let is_in_group = |it: &&Operation| {
+            wording::workload(it) == group.keyspace && is_among(it.node.as_ref(), &group.nodes)
+        };
+        let mut sent: Vec<&Operation> = history.operations().iter().filter(is_in_group).collect();
+        sent.sort_by_key(|it| due(it));
+        for (moment, count) in group.shed().filter(|it| it.0 <= answers.end && it.1 > 0) {
+            // The schedule is a queue: operations are shed when a client takes one that was due after them.
+            let interval_end = moment.saturating_add(HALF_SHED_INTERVAL_NS);
+            let successor = sent.get(sent.partition_point(|it| due(it) < interval_end));
+            let gave_up = successor.or(sent.last()).map_or(0, |it| it.began).max(interval_end);
+            let (end, basis) = answers.first_since(gave_up, &group.nodes);
+            samples.push(Sample {
+                workload: group.keyspace.clone().into(),
+                function: None,
+                due: moment,
+                latency: end.saturating_sub(moment),
+                count,
+                basis,
+            });
+        }
+    }
+    samples
+}
+
+impl Sample<'_> {
+    fn of(operation: &Operation, latency: u64, basis: Basis) -> Sample<'_> {
+        Sample {
+            workload: wording::workload(operation).into(),
+            function: Some(&operation.f),
+            due: due(operation),
+            latency,
+            count: 1,
+            basis,
+        }
+    }
+}
+
+/// The times at which each node answered, ascending.
+struct Answers<'h> {
+    by_node: BTreeMap<Option<&'h String>, Vec<u64>>,
+    /// The end of the history.
+    end: u64,
+}
+
+impl Answers<'_> {
+    fn of(history: &History) -> Answers<'_> {
+        let mut by_node = BTreeMap::<_, Vec<u64>>::new();
+        for operation in history.operations().iter().filter(|it| !is_unanswered(it)) {
+            by_node.entry(operation.node.as_ref()).or_default().extend(operation.ended);
+        }
+        for times in by_node.values_mut() {
+            times.sort_unstable();
+        }
+        Answers { by_node, end: windows::last_moment(history) }
+    }
+
+    /// Returns the first answer of one of `nodes` at or after `moment`, or else the end of the history.
+    fn first_since(&self, moment: u64, nodes: &[String]) -> (u64, Basis) {
+        let of_nodes = self.by_node.iter().filter(|(node, _)| is_among(**node, nodes));
+        let firsts =
+            of_nodes.filter_map(|(_, times)| times.get(times.partition_point(|it| *it < moment)));
+        firsts.min().map_or((self.end, Basis::LowerBound), |first| (*first, Basis::Estimated))
+    }
+}
+
+/// Whether `node` is one of `nodes`. A history that names no nodes means any.
+fn is_among(node: Option<&String>, nodes: &[String]) -> bool {
+    nodes.is_empty() || node.is_none_or(|node| nodes.contains(node))
+}
+
+/// A read that timed out is recorded as `fail`, so only its message distinguishes it from a refusal.
+fn is_unanswered(operation: &Operation) -> bool {
+    if operation.outcome == Outcome::Fail {
+        operation.error.as_deref().is_some_and(reports_no_reply)
+    } else {
+        !operation.is_ok()
+    }
+}
