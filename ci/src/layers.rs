@@ -8,7 +8,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "net",
             "storage",
             "cluster",
-            "metrics",
+            "metrics", "events",
             "peer",
             "client",
             "replication",

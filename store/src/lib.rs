@@ -19,6 +19,7 @@
 //! - `KV.RESTORE key value…`: writes the values if the key has none; 1 if it had none, else 0
 //! - `KV.REPLICA key`: `[version, [value…]]`, this node's own copy with its values in ascending
 //!   order; `-NOTREPLICA` if the node is no primary of the key
+//! - `KV.INSPECT key`: the key's placement, this node's copy and its hints, as YAML
 //! - `KV.ROOTS`: `[[name, root]…]`, the Merkle root of every replica set this node belongs to
 //!   (`keyspace/n1,n2,n3`)
 //! - `KV.REPAIR [node]`: compares this node's copies with those of `node`, or of every other
@@ -64,6 +65,7 @@
 //! | [`net`] | addresses and TLS |
 //! | [`storage`] | the log-structured storage engine |
 //! | [`cluster`] | ring, members, topologies, and what a data directory knows of them |
+//! | [`events`] | events and request traces for the harness |
 //! | [`peer`] | messages between nodes, gossip |
 //! | [`replication`] | versions, quorums, requests, hints, anti-entropy |
 //! | [`client`] | RESP, commands, the server for clients |
@@ -82,6 +84,7 @@ pub mod clock;
 pub mod cluster;
 mod compat;
 pub mod config;
+pub mod events;
 mod glob;
 mod incoming;
 pub mod metrics;

@@ -91,6 +91,8 @@ counts! {
     exchanges: "schism_merkle_exchanges", Stats "exchanges";
     /// Records copied by exchanges in either direction, which hints and read repair had missed.
     exchanged_records: "schism_merkle_exchanged_records", Stats "exchanged_records";
+    /// Records that a replica lacked, and got through an exchange or a bulk copy that this node began.
+    merkle_repairs: "schism_merkle_repairs", Stats "merkle_repairs";
     /// Bytes sent in exchanges of Merkle trees and their records, whichever node began them.
     exchange_sent_bytes: "schism_merkle_exchange_sent", Stats "exchange_sent_bytes", Bytes;
     /// Bytes received in exchanges of Merkle trees and their records, whichever node began them.

@@ -17,6 +17,7 @@ use super::front::ClientHandler;
 use crate::client::command::Command;
 use crate::client::resp::Reply;
 use crate::cluster::placement::{KeyLocation, Placement};
+use crate::events::{RequestKind, Trace};
 use crate::mark::Mark;
 use crate::metrics::Request;
 use crate::peer::CallError;
@@ -92,7 +93,11 @@ impl ClientHandler {
         stats.reads.add_all((simple.len() - writes.len()) as u64);
         // The clock is read once, because all commands finished together.
         let took = start.elapsed();
-        for Simple { key, value, .. } in &simple {
+        for (Simple { key, value, spot, .. }, reply) in simple.iter().zip(&replies) {
+if !matches!(reply, Reply::Error(_)) {
+let kind = if value.is_some() { RequestKind::Write } else { RequestKind::Read };
+Trace::record(kind, key, spot.home, [placement.me()]);
+}
             let request = if value.is_some() { Request::Write } else { Request::Read };
             self.requests.latency(request, key).record(took);
         }

@@ -28,6 +28,7 @@ use crate::metrics::{Histogram, Request, Requests};
 use crate::replication::anti_entropy::AntiEntropy;
 use crate::replication::coordinator;
 use crate::replication::coordinator::{Change, Coordinator};
+use crate::replication::inspection::KeyState;
 use crate::replication::request::{Failure, Outcome};
 use crate::replication::version::{Context, Record};
 use crate::storage::lsm::Lsm;
@@ -229,7 +230,11 @@ impl ClientHandler {
                 let live = own.filter(|it| it.item().is_some_and(|item| item.is_live(now_ms)));
                 Reply::Array(vec![text(version), values(live.as_ref())])
             }
-            Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
+            Command::KvInspect { key } => {
+let state = KeyState::of(&self.coordinator, &key);
+text(super::maps::text(&state.map_err(|error| Failure::Relayed(error.to_string()))?))
+}
+Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
             Command::KvRoots => self.roots(),
             Command::KvMembers => self.members(),
             Command::KvMap => text(self.maps.text()),

@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::membership::{Change, Health, Membership, Suspicion};
 use crate::cluster::ring::NodeId;
+use crate::events::Mechanism;
 use crate::peer::Peers;
 use crate::peer::message::{Answer, Ask, Gossip};
 
@@ -150,6 +151,12 @@ impl View {
 fn tell(changes: &[Change]) {
     for Change { node, from, to } in changes {
         tracing::info!("{node} was {from:?} and is {to:?}");
+let mechanism = match to {
+Health::Up => Mechanism::MarkedUp,
+Health::Suspected => Mechanism::Suspected,
+Health::Down => Mechanism::MarkedDown,
+};
+mechanism.record(b"", Some(node));
     }
 }
 

@@ -18,6 +18,7 @@ use crate::bug::Bug;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::ring::NodeId;
 use crate::config::Limits;
+use crate::events::Mechanism;
 use crate::mark::Mark;
 use crate::metrics::stats::Stats;
 use crate::replication::hint::{Acknowledged, Hint, HintId, HintQueue};
@@ -164,7 +165,8 @@ impl Hints {
             return false;
         };
         Mark::HintTaken.hit();
-        self.stats.hints_taken.add();
+        Mechanism::HintStored.record(key, Some(&owner));
+self.stats.hints_taken.add();
         let stored = layout::hint(owner.as_str(), kept.sequence);
         kept.sequence += 1;
         kept.stored.insert(id, stored.clone());
@@ -241,13 +243,15 @@ impl Hints {
 
     fn acknowledge(&self, owner: &NodeId, id: HintId) {
         let mut kept = self.lock();
-        let acknowledged = kept.queue.acknowledge(owner, id);
+        let key = kept.queue.key_of(owner, id).unwrap_or_default();
+let acknowledged = kept.queue.acknowledge(owner, id);
         if acknowledged == Acknowledged::Unknown {
             return;
         }
         let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
         Mark::HintReplayed.hit();
-        self.stats.hints_replayed.add();
+        Mechanism::HintHandedOff.record(&key, Some(owner));
+self.stats.hints_replayed.add();
         match acknowledged {
             // The hint stays on disk unchanged: after a restart it is sent to all replicas again.
             Acknowledged::PassedOn(id) => drop(kept.stored.insert(id, stored)),

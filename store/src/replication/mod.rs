@@ -9,6 +9,7 @@ pub mod consensus;
 pub mod coordinator;
 pub mod handoff;
 pub mod hint;
+pub mod inspection;
 pub mod layout;
 pub mod merkle;
 pub mod quorum;

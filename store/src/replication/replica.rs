@@ -334,7 +334,8 @@ impl Replica {
         if is_durable && own == held {
             return Err((done, Ok(beside)));
         }
-        let counted = flying.map_or(own.as_ref(), |at| stripe[at].counted());
+        step::record_new_sibling(key, own.as_ref(), held.as_ref());
+let counted = flying.map_or(own.as_ref(), |at| stripe[at].counted());
         let step = Step::between(home, token, counted, held.as_ref());
         let noted = flying.map_or(step.before, |at| stripe[at].noted);
         let ticket = self.shared.tickets.fetch_add(1, Ordering::Relaxed);

@@ -31,6 +31,7 @@ use super::session::SessionError;
 use super::{AntiEntropy, PATIENCE, pages};
 use crate::cluster::placement::{Placement, TreeId};
 use crate::cluster::ring::NodeId;
+use crate::events::Mechanism;
 use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::peer::message::{Answer, Ask, AskCopies, Copies, TreeChildren};
@@ -231,7 +232,11 @@ impl AntiEntropy {
             }
             pages::check_copies(&page.keys, &span.buckets(), after.as_ref())?;
             let Some(last) = page.keys.last().cloned() else { return Ok(()) };
-            // An error means that another part has failed, and ends this one too.
+            for key in &page.keys {
+Mechanism::MerkleReceived.record(key, Some(from));
+}
+self.stats.merkle_repairs.add_all(page.keys.len() as u64);
+// An error means that another part has failed, and ends this one too.
             drop(arrived.send(page.keys.into_iter().zip(page.records).collect()).await);
             if !page.more {
                 return Ok(());

@@ -35,6 +35,7 @@ use crate::bug::Bug;
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
 use crate::config::Level;
+use crate::events::{RequestKind, Response, Trace};
 use crate::peer::message::{Answer, Ask, ReplicaWrite};
 use crate::peer::{CallError, Urgency};
 use crate::replication::quorum::{Progress, WriteQuorum};
@@ -143,7 +144,7 @@ impl Broadcast {
     pub(super) fn answer_after_commit(&mut self) -> Option<RequestResult> {
         self.has_queued_write = false;
         let is_met = self.result.count().acknowledgements.verdict() == Some(true);
-        (is_met && !self.is_late()).then(|| Ok(Outcome::Written(Context::default())))
+        (is_met && !self.is_late()).then(|| Ok(self.result.succeed()))
     }
 
     /// Waits for the answer.
@@ -159,7 +160,7 @@ impl Broadcast {
             return Err(self.result.late());
         }
         if is_met {
-            return Ok(Outcome::Written(Context::default()));
+            return Ok(self.result.succeed());
         }
         let admission = self.result.count().take_admission();
         // Only a write without a client hands its admission to another task.
@@ -223,7 +224,18 @@ impl BroadcastState {
         coordinator.begin_admitted(key.clone(), home.clone(), target, goal, *deadline, admission)
     }
 
-    /// The failure after the deadline, when no acknowledgement counts any more.
+    /// Traces a write that has its quorum, and returns its outcome.
+fn succeed(&self) -> Outcome {
+if let Some(mut trace) = Trace::begin(RequestKind::Write) {
+for node in self.count().acknowledgements.quorum().acknowledged() {
+trace.add(Response::Acknowledged, node, None);
+}
+trace.finish(&self.key, &self.home);
+}
+Outcome::Written(Context::default())
+}
+
+/// The failure after the deadline, when no acknowledgement counts any more.
     fn late(&self) -> Failure {
         let count = self.count();
         if !count.acknowledgements.is_refused() {

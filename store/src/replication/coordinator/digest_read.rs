@@ -27,6 +27,7 @@ use super::{Begun, Coordinator};
 use crate::cluster::placement::Home;
 use crate::cluster::ring::NodeId;
 use crate::config::Level;
+use crate::events::{RequestKind, Response, Trace};
 use crate::peer::message::{Answer, Ask, OwnCopy, ReplicaRead};
 use crate::peer::{CallError, Urgency};
 use crate::replication::request::{Goal, Outcome};
@@ -56,6 +57,8 @@ struct Heard {
     client: Option<Waker>,
     /// The admission of a write; reads need none.
     admission: Option<Admission>,
+/// The trace of a read.
+trace: Option<Trace>,
 }
 
 impl DigestRead {
@@ -70,7 +73,8 @@ impl DigestRead {
         let agreement = Agreement::for_read(home, r, |nodes| coordinator.view.are_up(nodes))?;
         let own = DigestRead::own_copy(coordinator, key, home)?;
         if agreement.verdict() == Some(true) {
-            return Some(Begun::Over(Ok(Outcome::Read(Some(own)))));
+            Trace::record(RequestKind::Read, key, home, [coordinator.me()]);
+return Some(Begun::Over(Ok(Outcome::Read(Some(own)))));
         }
         let (levels, heard) = ((r, home.settings.w), Heard::new(agreement, None));
         DigestRead::begin(coordinator, key, home, own, Goal::Read, levels, heard)
@@ -149,7 +153,7 @@ impl DigestRead {
             return question.start_over().end_apart().await;
         }
         match question.write_above() {
-            None => Ok(Outcome::Read(Some(question.own.clone()))),
+            None => Ok(question.finish_read()),
             Some(begun) => begun.end_apart().await,
         }
     }
@@ -157,7 +161,8 @@ impl DigestRead {
 
 impl Heard {
     fn new(agreement: Agreement, admission: Option<Admission>) -> Heard {
-        Heard { agreement, client: None, admission }
+        let trace = Trace::begin(RequestKind::Read).filter(|_| admission.is_none());
+Heard { agreement, client: None, admission, trace }
     }
 }
 
@@ -174,7 +179,17 @@ impl Question {
         Some(begun.map_or_else(|| self.start_over(), Begun::Broadcast))
     }
 
-    /// Starts over with a request, which handles every case.
+    /// Traces a read whose replicas agree, and returns its outcome.
+fn finish_read(&self) -> Outcome {
+let trace = self.heard().trace.take();
+if let Some(mut trace) = trace {
+trace.add(Response::Answered, self.coordinator.me(), None);
+trace.finish(&self.key, &self.home);
+}
+Outcome::Read(Some(self.own.clone()))
+}
+
+/// Starts over with a request, which handles every case.
     fn start_over(&self) -> Begun {
         let Question { coordinator, key, home, goal, r, w, deadline, .. } = self;
         let mut target = coordinator.target(home, *r, *w);
@@ -191,6 +206,9 @@ impl Question {
         let is_same = answer.as_ref().ok();
         let is_same = is_same.map(|it| matches!(it, Answer::Record(OwnCopy { same: true, .. })));
         heard.agreement.hear(from, is_same);
+if let Some(trace) = &mut heard.trace {
+trace.add(Response::Answered, from, None);
+}
         let client = heard.agreement.verdict().and_then(|_| heard.client.take());
         drop(heard);
         if let Some(client) = client {

@@ -222,9 +222,10 @@ impl Coordinator {
         deadline: Instant,
         admission: Admission,
     ) -> Begun {
-        let (request, actions) = Request::begin(target, goal);
+        let trace = request_driver::begin_trace(&goal);
+let (request, actions) = Request::begin(target, goal);
         let mut request_driver =
-            RequestDriver::new(self.clone(), key, home, deadline, request, admission);
+            RequestDriver::new(self.clone(), key, home, deadline, request, admission, trace);
         let told = request_driver.carry_out(actions);
         Begun::new(request_driver, told)
     }

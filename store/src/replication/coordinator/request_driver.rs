@@ -15,10 +15,11 @@ use super::Coordinator;
 use super::admission::Admission;
 use super::mailbox::{CallResult, Mailbox};
 use crate::cluster::placement::Home;
+use crate::events::{Mechanism, RequestKind, Response, Trace};
 use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::replication::request::{
-    Action, Actions, Call, CallId, Event, Failure, Outcome, Patience, Purpose, Reply, Request,
+    Action, Actions, Call, CallId, Event, Failure, Goal, Outcome, Patience, Purpose, Reply, Request,
 };
 use crate::replication::version::Encoded;
 
@@ -41,13 +42,27 @@ pub(super) struct RequestDriver {
     /// Whether the local engine has queued writes of this request without starting a commit.
     has_queued_writes: bool,
     wake: Option<(Instant, Patience)>,
-    _admission: Admission,
+    /// `None` once the client has its answer.
+trace: Option<Trace>,
+_admission: Admission,
 }
 
 /// Spared replicas are asked after this fraction (1/100) of a request's time.
 pub(super) const HEDGE_SHARE: u32 = 100;
 /// Silent replicas get a stand-in after this fraction (1/4) of a request's time.
 const STAND_IN_SHARE: u32 = 4;
+
+/// Begins the trace of a request, with the acknowledgements that it takes over from a broadcast.
+pub(super) fn begin_trace(goal: &Goal) -> Option<Trace> {
+let kind = if matches!(goal, Goal::Read) { RequestKind::Read } else { RequestKind::Write };
+let mut trace = Trace::begin(kind)?;
+if let Goal::Again(_, quorum) = goal {
+for node in quorum.acknowledged() {
+trace.add(Response::Acknowledged, node, None);
+}
+}
+Some(trace)
+}
 
 impl RequestDriver {
     /// A driver for `request`.
@@ -57,8 +72,7 @@ impl RequestDriver {
         home: Arc<Home>,
         deadline: Instant,
         request: Request,
-        admission: Admission,
-    ) -> RequestDriver {
+        admission: Admission, trace: Option<Trace>) -> RequestDriver {
         RequestDriver {
             _admission: admission,
             coordinator,
@@ -70,7 +84,7 @@ impl RequestDriver {
             open: 0,
             mailbox: None,
             has_queued_writes: false,
-            wake: None,
+            wake: None, trace,
         }
     }
 
@@ -82,12 +96,15 @@ impl RequestDriver {
             match action {
                 Action::Call(id, call) => {
                     if let Some((id, heard)) = self.call(id, call) {
-                        let actions = self.request.hear(&id, heard);
+                        let actions = self.receive(&id, heard);
                         told = self.carry_out(actions).or(told);
                     }
                 }
                 Action::Answer(result) => {
-                    if result.is_err() {
+                    if let Some(trace) = self.trace.take().filter(|_| result.is_ok()) {
+trace.finish(&self.key, &self.home);
+}
+if result.is_err() {
                         Mark::QuorumMissed.hit();
                         self.coordinator.stats.quorum_failures.add();
                     }
@@ -112,7 +129,7 @@ impl RequestDriver {
         for (number, heard) in letters {
             if let Some(id) = self.calls[number].take() {
                 self.open -= 1;
-                let actions = self.request.hear(&id, heard);
+                let actions = self.receive(&id, heard);
                 told = self.carry_out(actions).or(told);
             }
         }
@@ -177,7 +194,31 @@ impl RequestDriver {
         self.mailbox = mailbox;
     }
 
-    /// Begins a call. Returns the result if it is known at once.
+    /// Passes the result of a call to the request.
+fn receive(&mut self, id: &CallId, result: Result<Reply, CallError>) -> Actions {
+if result.is_ok() {
+self.record_response(id);
+}
+self.request.hear(id, result)
+}
+
+fn record_response(&mut self, CallId { to, purpose }: &CallId) {
+let (response, fallback_for) = match purpose {
+Purpose::Repair => return Mechanism::ReadRepair.record(&self.key, Some(to)),
+// An answer that arrives during the write-back has no part in the result.
+Purpose::Read | Purpose::ReadFor(_) if self.request.is_storing() => return,
+Purpose::Read => (Response::Answered, None),
+Purpose::ReadFor(owner) => (Response::Answered, Some(owner)),
+Purpose::Update | Purpose::Store => (Response::Acknowledged, None),
+Purpose::HoldFor(owner) => (Response::Acknowledged, Some(owner)),
+Purpose::Forward => (Response::Coordinated, None),
+};
+if let Some(trace) = &mut self.trace {
+trace.add(response, to, fallback_for);
+}
+}
+
+/// Begins a call. Returns the result if it is known at once.
     fn call(&mut self, id: CallId, call: Call) -> Option<(CallId, Result<Reply, CallError>)> {
         if id.to != *self.coordinator.me() {
             return self.ask_other(id, call);

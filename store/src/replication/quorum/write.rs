@@ -45,7 +45,12 @@ impl WriteQuorum {
         self.tally.progress()
     }
 
-    /// Replicas that have not acknowledged; each of them gets a hint.
+    /// Replicas that have acknowledged.
+pub(crate) fn acknowledged(&self) -> impl Iterator<Item = &NodeId> {
+self.tally.replicas().iter().filter(|node| self.tally.has_answered(node))
+}
+
+/// Replicas that have not acknowledged; each of them gets a hint.
     pub fn unacknowledged(&self) -> Replicas {
         self.tally.missing()
     }

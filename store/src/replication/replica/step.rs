@@ -2,6 +2,7 @@
 
 use crate::cluster::placement::{Home, KeyspaceId, TreeId};
 use crate::cluster::ring::Token;
+use crate::events::{self, Mechanism};
 use crate::replication::version::Encoded;
 
 /// The effect of one write on the Merkle trees and counters.
@@ -42,5 +43,16 @@ impl Step {
             tombstones: now.1 - before.1,
             expiring: expiring(held) - expiring(own),
         }
+    }
+}
+
+/// Records an event if the write adds to the concurrent values of `key`.
+pub(super) fn record_new_sibling(key: &[u8], before: Option<&Encoded>, after: Option<&Encoded>) {
+    if events::are_recorded()
+        && let Some((before, after)) = before.zip(after)
+        && after.kind().has_siblings()
+        && after.record().siblings() > before.record().siblings().max(1)
+    {
+        Mechanism::Sibling.record(key, None);
     }
 }

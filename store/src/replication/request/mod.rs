@@ -172,7 +172,12 @@ impl Request {
         self.open == 0 && self.is_answered
     }
 
-    fn start(&mut self) {
+    /// Whether the write phase has begun.
+pub(super) fn is_storing(&self) -> bool {
+self.storing.is_some()
+}
+
+fn start(&mut self) {
         let write = match &self.goal {
             Goal::Read | Goal::Expire { .. } => return self.ask_copies(),
             Goal::Again(record, quorum) => {
