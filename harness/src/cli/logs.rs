@@ -18,6 +18,7 @@ use crate::run::judge::read_history;
 const HELP: &str = "\
 Times are seconds since the history began, and negative while the cluster starts. Lines are marked:
   |  log line    !  log line that is unusual for this run    *  fault, process or leader    >  operation
+  ~  gossip, hint, repair or sibling in the bundled store
 
 Examples:
   schism logs runs/etcd/latest --counterexample
@@ -133,8 +134,10 @@ impl LogsArguments {
                 .iter()
                 .find_map(|it| it.key.as_deref())
                 .unwrap_or("register:0");
-            let is_used = history.operations().iter().any(|it| it.key == self.key);
-            ensure!(is_used, "no operation has the key {key}; keys look like {example}");
+            ensure!(
+                events.has_key(key),
+                "no operation has the key {key}; keys look like {example}"
+            );
         }
         let mut filter = Filter::default();
         if let Some(number) = self.counterexample {

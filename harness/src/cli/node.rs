@@ -17,6 +17,7 @@ use super::{Failure, allocator, text_file};
 use crate::cluster::marks;
 use crate::cluster::tasks::{block_on, spawn};
 use crate::targets::bundled::clock::SkewedClock;
+use crate::targets::bundled::inspection::{EVENTS_VARIABLE, TRACES_VARIABLE};
 
 /// Arguments of `schism node`
 #[derive(Debug, Args)]
@@ -84,6 +85,8 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
             .with_context(|| format!("failed to open {}", path.display()))
             .map_err(Failure::usage)?;
     }
+    record(EVENTS_VARIABLE, store::events::record_events_to);
+    record(TRACES_VARIABLE, store::events::record_traces_to);
     if arguments.supervised {
         std::thread::spawn(|| {
             let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
@@ -101,6 +104,15 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     })?;
     store::mark::finish();
     Ok(0)
+}
+
+/// Starts a recording if `variable` names a file. After a failure the node still runs, or it would count as crashed.
+fn record(variable: &str, start: fn(&Path) -> std::io::Result<()>) {
+    if let Some(path) = std::env::var_os(variable)
+        && let Err(error) = start(path.as_ref())
+    {
+        super::print_error(&format!("warning: not recording to {}: {error}", path.display()));
+    }
 }
 
 /// Parses levels such as `debug` or `warn,store::peer=trace`. Anything else means `info`.

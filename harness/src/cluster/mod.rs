@@ -76,6 +76,8 @@ pub struct Cluster {
     pub(crate) plan: Arc<Plan>,
     pub(crate) groups: Arc<[NodeGroup]>,
     pub(crate) timeouts: Timeouts,
+    /// Whether nodes record events and request traces, if their target can.
+    records_events: bool,
 }
 
 /// A node that ended by itself.

@@ -30,14 +30,20 @@ const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
 
 impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
+    ///
+    /// The nodes record no events or request traces, so that a benchmark measures the server alone.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
-        let mut cluster = Cluster::create(plan, directory).await?;
+        let mut cluster = Cluster::build(plan, directory, false).await?;
         cluster.launch().await?;
         Ok(cluster)
     }
 
     /// Builds the network, and writes the files of every node.
     pub(crate) async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+        Cluster::build(plan, directory, true).await
+    }
+
+    async fn build(plan: &Plan, directory: &RunDirectory, records_events: bool) -> Result<Cluster> {
         let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
         let (groups, timeouts) = (plan.suite.groups().into(), plan.suite.timeouts);
@@ -48,6 +54,7 @@ impl Cluster {
             plan: Arc::new(plan.clone()),
             groups,
             timeouts,
+            records_events,
         };
         for name in &names {
             let mut node = cluster.prepare(plan, name, directory.node(name)).await?;
@@ -161,6 +168,12 @@ impl Cluster {
         let probe = self.probe(plan, name, &directory)?;
         let failed = || format!("failed to prepare node {name}");
         let mut launch = probe.target.launch(plan, &probe.node).with_context(failed)?;
+        if self.records_events
+            && let Some(inspector) = probe.target.inspector()
+        {
+            let is_local = !matches!(self.links.network, Network::Hosts(_));
+            launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
+        }
         // A target that names no `program` starts its server directly.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
             (Some(build), None, Some(first)) => build.clone_into(first),

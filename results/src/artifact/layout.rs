@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
+
 const LOGS_AND_REPORTS: &[&str] = &[
     "BUG.md",
     "batch.json",
@@ -27,7 +29,8 @@ fn components(path: &Path) -> Vec<&str> {
 pub fn is_masked(path: &Path) -> bool {
     match components(path)[..] {
         [name] => LOGS_AND_REPORTS.contains(&name),
-        ["outputs", _] | ["nodes", _, "node.log" | "host.log"] => true,
+        ["outputs", _]
+        | ["nodes", _, "node.log" | "host.log" | STORE_EVENTS_FILE | STORE_TRACES_FILE] => true,
         ["nodes", _, name] => name.starts_with("sdk."),
         _ => false,
     }

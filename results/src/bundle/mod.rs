@@ -19,7 +19,7 @@ use jiff::Timestamp;
 pub use self::crash_state::CrashBundle;
 use self::inputs::Inputs;
 use self::layout::{INPUTS, PLAN, RECORDED, REPORT, SMALLEST};
-use crate::events::RunEvents;
+use crate::events::{RunEvents, STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use crate::report::render::load;
 use crate::run::directory::refused;
 use crate::{RenderError, RunDirectory, Summary, load_history};
@@ -121,6 +121,9 @@ impl Bundle {
             run.summary(),
         ];
         files.extend(nodes.iter().map(|node| run.log(node)));
+        for file in [STORE_EVENTS_FILE, STORE_TRACES_FILE] {
+            files.extend(nodes.iter().map(|node| run.node(node).join(file)));
+        }
         for directory in [run.outputs(), run.captures()] {
             files.extend(directory.read_dir().into_iter().flatten().flatten().map(|it| it.path()));
         }

@@ -20,7 +20,7 @@ pub(super) const VERSION: u64 = 1;
 pub enum EventKind {
     /// The first record: the format's version, and the working directory.
     Header,
-    /// The history begins, at this wall-clock time.
+    /// The history begins, at this wall-clock time and this reading of `CLOCK_MONOTONIC`.
     Origin,
     /// The version and the checksums of a server.
     Server,
@@ -46,6 +46,8 @@ pub enum EventKind {
     Operation,
     /// A phase of the run begins.
     Phase,
+    /// A node of the bundled store suspects another, handles a hint, repairs a key or keeps a sibling.
+    Store,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use nix::time::ClockId;
+
 use super::format::{EventKind, Record, VERSION};
 use crate::RunDirectory;
 
@@ -78,7 +80,8 @@ impl Journal {
 
     /// Records when the history begins, on both clocks.
     pub fn record_origin(&self, origin: Instant, wall_clock: jiff::Timestamp) {
-        self.with(|it| it.write(origin, EventKind::Origin, "", &wall_clock.to_string(), None));
+        let monotonic = monotonic_ns(origin);
+        self.with(|it| it.write(origin, EventKind::Origin, "", &wall_clock.to_string(), monotonic));
     }
 
     /// Records an event of `node`. A repeated exit or claim is ignored.
@@ -123,6 +126,13 @@ impl Journal {
     fn with<T>(&self, work: impl FnOnce(&mut Writer) -> T) -> Option<T> {
         Some(work(&mut self.0.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner)))
     }
+}
+
+/// Returns what `CLOCK_MONOTONIC` read at `instant`. Preemption makes an estimate too low, so the highest is best.
+fn monotonic_ns(instant: Instant) -> Option<u64> {
+    let estimate =
+        |_| Duration::from(ClockId::CLOCK_MONOTONIC.now().ok()?).checked_sub(instant.elapsed());
+    (0..8).filter_map(estimate).max().map(|it| it.as_nanos() as u64)
 }
 
 impl Writer {

@@ -10,6 +10,7 @@ mod log;
 mod output;
 mod selection;
 mod spans;
+mod store;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -29,6 +30,9 @@ pub use self::output::OutputFormat;
 pub use self::selection::Filter;
 pub(crate) use self::selection::moments;
 pub(crate) use self::spans::{Span, Track};
+pub(crate) use self::store::{KeyPlacement, Mechanism, RequestTrace, Responder, StoreEvent};
+use self::store::{Origin, TraceCache};
+pub use self::store::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use crate::RunDirectory;
 use crate::chart::kind_class;
 use crate::report::evidence::Evidence;
@@ -55,11 +59,13 @@ pub(crate) struct Event {
     pub(crate) text: String,
     #[serde(rename = "unusual")]
     pub(crate) is_unusual: bool,
+    #[serde(flatten)]
+    pub(crate) store: Option<Box<StoreEvent>>,
 }
 
 impl Event {
     fn new(time: i64, node: &str, kind: EventKind, text: String) -> Event {
-        Event { time, node: node.to_owned(), kind, text, is_unusual: false }
+        Event { time, node: node.to_owned(), kind, text, is_unusual: false, store: None }
     }
 }
 
@@ -90,6 +96,9 @@ pub struct RunEvents<'h> {
     pub(crate) working_directory: Option<PathBuf>,
     /// For each shape of log line, the seconds of its first appearances.
     shapes: OnceCell<BTreeMap<String, Vec<i64>>>,
+    origin: Option<Origin>,
+    store_events: OnceCell<Vec<StoreEvent>>,
+    traces: TraceCache,
 }
 
 impl<'h> RunEvents<'h> {
@@ -157,7 +166,18 @@ impl<'h> RunEvents<'h> {
         }
         sort(&mut changes);
         let (logs, servers, working_directory, shapes) = Default::default();
-        RunEvents { history, faults, changes, logs, servers, working_directory, shapes }
+        RunEvents {
+            history,
+            faults,
+            changes,
+            logs,
+            servers,
+            working_directory,
+            shapes,
+            origin: None,
+            store_events: OnceCell::new(),
+            traces: TraceCache::default(),
+        }
     }
 
     /// Whether the run has recorded its processes and the times of its logs.
@@ -178,6 +198,7 @@ impl<'h> RunEvents<'h> {
     fn add(&mut self, run: &RunDirectory, Record { time, kind, node, text, number }: Record) {
         let text = match kind {
             EventKind::Header => return self.working_directory = Some(text.into()),
+            EventKind::Origin => return self.origin = Origin::parse(&text, number),
             EventKind::Server if !self.servers.contains(&text) => return self.servers.push(text),
             EventKind::Output => {
                 return self.log_of(run, &node).push(Stamp { time, bytes: number.unwrap_or(0) });

@@ -26,6 +26,7 @@ impl fmt::Display for Event {
             EventKind::Log if self.is_unusual => '!',
             EventKind::Log => '|',
             EventKind::Operation => '>',
+            EventKind::Store => '~',
             _ => '*',
         };
         write!(
@@ -103,7 +104,11 @@ impl RunEvents<'_> {
         }
         for event in self.merged(filter, window, &[]) {
             let instant = json!({ "ph": "i", "s": "t", "name": event.text, "args": { "unusual": event.is_unusual } });
-            let row = if event.kind == EventKind::Log { "Log" } else { "Event" };
+            let row = match event.kind {
+                EventKind::Log => "Log",
+                EventKind::Store => "Store",
+                _ => "Event",
+            };
             trace.add(
                 event.single_node(),
                 row,

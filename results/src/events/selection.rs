@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use checker::{Anomaly, Crashes, Finding, Operation};
 use itertools::Itertools as _;
 
-use super::{Event, EventKind, RunEvents, SECOND, Window, message_shape, sort};
+use super::{
+    Event, EventKind, RequestTrace, RunEvents, SECOND, StoreEvent, Window, message_shape, sort,
+};
 use crate::counterexample::anomalies::Selection;
 use crate::counterexample::witness::{SHOWN, named};
 use crate::text::wording;
@@ -72,6 +74,12 @@ impl RunEvents<'_> {
         for change in self.changes.iter().filter(|it| window.contains(it.time)) {
             ranked.insert((0, distance(change), ranked.len()), change.clone());
         }
+        let of_store = self.store_events().iter().filter(|it| window.contains(it.time));
+        let of_store =
+            of_store.filter(|it| it.key.is_some() && explains(it, anomaly)).map(Event::from);
+        for event in of_store.sorted_by_key(distance).take(count / 4) {
+            ranked.insert((1, distance(&event), ranked.len()), event);
+        }
         let mut repeats = BTreeMap::<String, usize>::new();
         for (index, mut line) in (ranked.len()..).zip(self.sample_logs(window)) {
             let shape = message_shape(&line.text);
@@ -91,7 +99,7 @@ impl RunEvents<'_> {
         let in_file_order = ranked.into_iter().take(count).sorted_by_key(|((.., index), _)| *index);
         let mut events: Vec<Event> = in_file_order.map(|(_, event)| event).collect();
         for (name, operation) in named(anomaly).into_iter().take(SHOWN) {
-            add_operation(&mut events, name, operation);
+            add_operation(&mut events, name, operation, self.request_trace(operation));
         }
         sort(&mut events);
         Excerpt { events, is_complete }
@@ -136,9 +144,11 @@ impl RunEvents<'_> {
     ) -> impl Iterator<Item = Event> {
         let mut events = self.changes.clone();
         for (name, operation) in operations {
-            add_operation(&mut events, name, operation);
+            add_operation(&mut events, name, operation, self.request_trace(operation));
         }
         events.retain(|it| window.contains(it.time) && filter.has_node(&it.node));
+        let of_store = self.store_events().iter().filter(|it| filter.selects(it, window));
+        events.extend(of_store.map(Event::from));
         sort(&mut events);
         let logs = self.logs.iter().filter(|it| filter.has_node(&it.node));
         let lines =
@@ -150,11 +160,36 @@ impl RunEvents<'_> {
 }
 
 impl Filter {
+    /// Whether to show an event of the store. Counts of omitted events may concern any key.
+    fn selects(&self, event: &StoreEvent, mut window: Window) -> bool {
+        // A key may be repaired long after its last operation.
+        if self.key.is_some() && self.key == event.key && self.counterexample.is_none() {
+            window.to = self.to.unwrap_or(i64::MAX);
+        }
+        let is_relevant = match (&self.key, &self.counterexample) {
+            (Some(key), _) => event.concerns(Some(key)),
+            (None, Some(anomaly)) => explains(event, anomaly),
+            (None, None) => true,
+        };
+        (is_relevant || event.omitted > 0)
+            && window.contains(event.time)
+            && event
+                .peer
+                .iter()
+                .filter(|_| event.key.is_some())
+                .chain([&event.node])
+                .any(|it| self.has_node(it))
+    }
+
     pub(super) fn has_node(&self, nodes: &str) -> bool {
         self.nodes.is_empty()
             || nodes.is_empty()
             || nodes.split(',').any(|node| self.nodes.iter().any(|it| it == node))
     }
+}
+
+fn explains(event: &StoreEvent, anomaly: &Anomaly) -> bool {
+    anomaly.witness.iter().any(|it| event.concerns(it.key.as_deref()))
 }
 
 /// Returns when the operations of a counterexample began and ended, in order.
@@ -169,7 +204,12 @@ pub(crate) fn moments(anomaly: &Anomaly) -> Vec<i64> {
     times
 }
 
-fn add_operation(events: &mut Vec<Event>, name: &str, operation: &Operation) {
+fn add_operation(
+    events: &mut Vec<Event>,
+    name: &str,
+    operation: &Operation,
+    trace: Option<RequestTrace>,
+) {
     let name =
         if name.is_empty() { format!("process {}", operation.process) } else { name.to_owned() };
     let [node, key] = [&operation.node, &operation.key].map(|it| it.as_deref().unwrap_or_default());
@@ -179,6 +219,11 @@ fn add_operation(events: &mut Vec<Event>, name: &str, operation: &Operation) {
     add(operation.began, format!("{name} begins: {key} {}", wording::request(operation)));
     if let Some(ended) = operation.ended {
         let error = operation.error.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-        add(ended, format!("{name} ends: {key} {}{error}", wording::operation(operation)));
+        let replicas =
+            trace.map(|it| format!(" [{}]", it.describe_responses())).unwrap_or_default();
+        add(
+            ended,
+            format!("{name} ends: {key} {}{error}{replicas}", wording::operation(operation)),
+        );
     }
 }

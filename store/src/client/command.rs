@@ -137,11 +137,11 @@ pub enum Command {
         /// About how many records of each keyspace a node examines.
         count: u64,
     },
-/// `KV.INSPECT`.
-KvInspect {
-/// The key, including the prefix of its keyspace.
-key: Bytes,
-},
+    /// `KV.INSPECT`.
+    KvInspect {
+        /// The key, including the prefix of its keyspace.
+        key: Bytes,
+    },
 }
 
 /// A change of the members or keyspaces of a working cluster.
@@ -206,9 +206,9 @@ impl Command {
             Command::Get { keys, .. } | Command::Exists { keys } => {
                 Touched::Read(keys.iter().map(|key| &key[..]).collect())
             }
-            Command::KvGet { key, .. } | Command::KvReplica { key } | Command::KvInspect { key } => {
-                Touched::Read(smallvec![&key[..]])
-            }
+            Command::KvGet { key, .. }
+            | Command::KvReplica { key }
+            | Command::KvInspect { key } => Touched::Read(smallvec![&key[..]]),
             Command::Set { pairs } => {
                 Touched::Written(pairs.iter().map(|(key, _)| &key[..]).collect())
             }

@@ -55,7 +55,8 @@ impl EventLog {
             let line = self.line.begin(time_ns).field(mechanism.name()).field(peer).key(key).end();
             let subject = Subject::of_line(line);
             let is_wanted = self.sampler.is_awaited(mechanism, subject)
-                || (self.file.used() < self.listed_bytes_max && self.sampler.admit(mechanism, subject));
+                || (self.file.used() < self.listed_bytes_max
+                    && self.sampler.admit(mechanism, subject));
             if is_wanted && self.file.append(line).is_ok() {
                 return self.sampler.note_listed(mechanism, subject);
             }
@@ -130,7 +131,8 @@ mod tests {
     #[test]
     fn a_hot_key_leaves_room_for_others_and_every_key_stays_on_its_line() {
         let file = NamedTempFile::new().unwrap();
-        fs::write(&file, format!(" 000000000000000 read-repair n2 {}", "torn".repeat(400))).unwrap();
+        fs::write(&file, format!(" 000000000000000 read-repair n2 {}", "torn".repeat(400)))
+            .unwrap();
         let mut log = EventLog::open(file.path(), LISTED_BYTES_MAX, 0).unwrap();
         for _ in 0..1000 {
             log.add(0, ReadRepair, b"n2", b"hot");
@@ -138,7 +140,10 @@ mod tests {
         log.add(0, ReadRepair, b"n2", b"\xff\x1b\\\xc3\xa9\n0 sibling  k");
         log.add(0, ReadRepair, b"n2", &[b'x'; 1000]);
         let keys = lines(&file, "read-repair n2 ");
-        assert_eq!(keys[4..], ["hot", r"\xff\x1b\\é\n0 sibling  k", &format!("{}…", "x".repeat(256))]);
+        assert_eq!(
+            keys[4..],
+            ["hot", r"\xff\x1b\\é\n0 sibling  k", &format!("{}…", "x".repeat(256))]
+        );
         assert!(!fs::read_to_string(&file).unwrap().contains("torn"));
     }
 }

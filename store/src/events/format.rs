@@ -133,7 +133,9 @@ pub(crate) fn to_text(bytes: &[u8], bytes_max: usize) -> String {
     for chunk in bytes[..bytes.len().min(bytes_max)].utf8_chunks() {
         for letter in chunk.valid().chars() {
             if letter.is_control() || letter == '\\' {
-                text.extend(letter.encode_utf8(&mut [0; 4]).as_bytes().escape_ascii().map(char::from));
+                text.extend(
+                    letter.encode_utf8(&mut [0; 4]).as_bytes().escape_ascii().map(char::from),
+                );
             } else {
                 text.push(letter);
             }

@@ -32,7 +32,8 @@ unsafe impl Send for MappedFile {}
 impl MappedFile {
     /// Opens or creates a file that grows up to `capacity` bytes. Fails while another process has it open.
     pub(super) fn open(path: &Path, capacity: usize) -> io::Result<MappedFile> {
-        let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
+        let file =
+            File::options().read(true).write(true).create(true).truncate(false).open(path)?;
         file.try_lock()?;
         let allocated = capacity.min(file.metadata()?.len() as usize);
         let access = libc::PROT_READ | libc::PROT_WRITE;

@@ -94,10 +94,10 @@ impl ClientHandler {
         // The clock is read once, because all commands finished together.
         let took = start.elapsed();
         for (Simple { key, value, spot, .. }, reply) in simple.iter().zip(&replies) {
-if !matches!(reply, Reply::Error(_)) {
-let kind = if value.is_some() { RequestKind::Write } else { RequestKind::Read };
-Trace::record(kind, key, spot.home, [placement.me()]);
-}
+            if !matches!(reply, Reply::Error(_)) {
+                let kind = if value.is_some() { RequestKind::Write } else { RequestKind::Read };
+                Trace::record(kind, key, spot.home, [placement.me()]);
+            }
             let request = if value.is_some() { Request::Write } else { Request::Read };
             self.requests.latency(request, key).record(took);
         }

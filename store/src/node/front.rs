@@ -231,10 +231,12 @@ impl ClientHandler {
                 Reply::Array(vec![text(version), values(live.as_ref())])
             }
             Command::KvInspect { key } => {
-let state = KeyState::of(&self.coordinator, &key);
-text(super::maps::text(&state.map_err(|error| Failure::Relayed(error.to_string()))?))
-}
-Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
+                let state = KeyState::of(&self.coordinator, &key);
+                text(super::maps::text(
+                    &state.map_err(|error| Failure::Relayed(error.to_string()))?,
+                ))
+            }
+            Command::KvBackup(request) => Box::pin(self.backup(request)).await?,
             Command::KvRoots => self.roots(),
             Command::KvMembers => self.members(),
             Command::KvMap => text(self.maps.text()),

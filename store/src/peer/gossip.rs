@@ -151,12 +151,12 @@ impl View {
 fn tell(changes: &[Change]) {
     for Change { node, from, to } in changes {
         tracing::info!("{node} was {from:?} and is {to:?}");
-let mechanism = match to {
-Health::Up => Mechanism::MarkedUp,
-Health::Suspected => Mechanism::Suspected,
-Health::Down => Mechanism::MarkedDown,
-};
-mechanism.record(b"", Some(node));
+        let mechanism = match to {
+            Health::Up => Mechanism::MarkedUp,
+            Health::Suspected => Mechanism::Suspected,
+            Health::Down => Mechanism::MarkedDown,
+        };
+        mechanism.record(b"", Some(node));
     }
 }
 

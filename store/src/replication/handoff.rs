@@ -166,7 +166,7 @@ impl Hints {
         };
         Mark::HintTaken.hit();
         Mechanism::HintStored.record(key, Some(&owner));
-self.stats.hints_taken.add();
+        self.stats.hints_taken.add();
         let stored = layout::hint(owner.as_str(), kept.sequence);
         kept.sequence += 1;
         kept.stored.insert(id, stored.clone());
@@ -244,14 +244,14 @@ self.stats.hints_taken.add();
     fn acknowledge(&self, owner: &NodeId, id: HintId) {
         let mut kept = self.lock();
         let key = kept.queue.key_of(owner, id).unwrap_or_default();
-let acknowledged = kept.queue.acknowledge(owner, id);
+        let acknowledged = kept.queue.acknowledge(owner, id);
         if acknowledged == Acknowledged::Unknown {
             return;
         }
         let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
         Mark::HintReplayed.hit();
         Mechanism::HintHandedOff.record(&key, Some(owner));
-self.stats.hints_replayed.add();
+        self.stats.hints_replayed.add();
         match acknowledged {
             // The hint stays on disk unchanged: after a restart it is sent to all replicas again.
             Acknowledged::PassedOn(id) => drop(kept.stored.insert(id, stored)),

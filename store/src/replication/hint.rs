@@ -207,11 +207,11 @@ impl HintQueue {
     }
 
     /// The key of a queued hint.
-pub(super) fn key_of(&self, owner: &NodeId, id: HintId) -> Option<Bytes> {
-Some(self.owners.get(owner)?.get(id)?.hint.key.clone())
-}
+    pub(super) fn key_of(&self, owner: &NodeId, id: HintId) -> Option<Bytes> {
+        Some(self.owners.get(owner)?.get(id)?.hint.key.clone())
+    }
 
-/// Handles the owner's acknowledgement: removes the hint, or passes it on to the next replica
+    /// Handles the owner's acknowledgement: removes the hint, or passes it on to the next replica
     /// that must have it.
     pub fn acknowledge(&mut self, owner: &NodeId, id: HintId) -> Acknowledged {
         let Some(mut kept) = self.remove(owner, id) else { return Acknowledged::Unknown };

@@ -74,7 +74,8 @@ impl KeyState {
         let home = placement.home(key);
         let names = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect();
         let describe = |record: Record| RecordState::of(&record, replica.now_ms());
-        let hint_for = |owner: &NodeId| Some((owner.to_string(), describe(hints.held(owner, key)?)));
+        let hint_for =
+            |owner: &NodeId| Some((owner.to_string(), describe(hints.held(owner, key)?)));
         Ok(KeyState {
             placement: KeyPlacement {
                 keyspace: home.keyspace.to_string(),
@@ -98,7 +99,11 @@ impl RecordState {
                 expired.value = None;
             }
         }
-        RecordState { version: record.version(), clock: counters(record.context().vector()), values }
+        RecordState {
+            version: record.version(),
+            clock: counters(record.context().vector()),
+            values,
+        }
     }
 }
 
@@ -113,9 +118,10 @@ fn values(record: &Record) -> Vec<ValueState> {
             .live()
             .map(|(dot, value)| state(value, [(dot.actor.to_string(), dot.counter)].into()))
             .collect(),
-        Record::Branches(branches) => {
-            branches.iter().map(|it| state(it.value.as_ref(), counters(it.clock.vector()))).collect()
-        }
+        Record::Branches(branches) => branches
+            .iter()
+            .map(|it| state(it.value.as_ref(), counters(it.clock.vector())))
+            .collect(),
         Record::Register { tag, value } => vec![state(value.as_ref(), of_tag(tag))],
         Record::Lww { stamp, value } => {
             vec![state(value.as_ref(), [(stamp.node.to_string(), stamp.wall_micros)].into())]

@@ -335,7 +335,7 @@ impl Replica {
             return Err((done, Ok(beside)));
         }
         step::record_new_sibling(key, own.as_ref(), held.as_ref());
-let counted = flying.map_or(own.as_ref(), |at| stripe[at].counted());
+        let counted = flying.map_or(own.as_ref(), |at| stripe[at].counted());
         let step = Step::between(home, token, counted, held.as_ref());
         let noted = flying.map_or(step.before, |at| stripe[at].noted);
         let ticket = self.shared.tickets.fetch_add(1, Ordering::Relaxed);

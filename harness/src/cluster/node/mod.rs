@@ -240,9 +240,11 @@ impl Node {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
         if self.runner.is_remote() {
-            let file = marks::FILE.to_owned();
-            let marks: Option<String> = self.runner.ask(Request::Read { file })?;
-            marks.map_or(Ok(()), |text| write_file(&self.directory.join(marks::FILE), &text))?;
+            for file in [marks::FILE, results::events::STORE_EVENTS_FILE] {
+                let text: Option<String> =
+                    self.runner.ask(Request::Read { file: file.to_owned() })?;
+                text.map_or(Ok(()), |text| write_file(&self.directory.join(file), &text))?;
+            }
         }
         Ok(())
     }

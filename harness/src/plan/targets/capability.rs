@@ -33,6 +33,8 @@ pub enum Capability {
     FileOperations,
     /// A suite can plant a bug in the server. Every `Instrumented` target has this.
     PlantedBugs,
+    /// Nodes show their copies of a key and their view of each other, and record events.
+    Inspection,
 }
 
 impl Capability {
@@ -45,6 +47,7 @@ impl Capability {
             Capability::Digests => "digests of replicas",
             Capability::Instrumented => "built-in fault injection",
             Capability::Membership => "membership changes",
+            Capability::Inspection => "nodes that show their replicas",
             Capability::Keyspaces => "keyspaces",
             Capability::CrashPoints => "named crash points",
             Capability::PlantedBugs => "planted bugs",

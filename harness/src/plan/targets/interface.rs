@@ -9,6 +9,7 @@ use results::marks::Marks;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
+use super::inspection::Inspector;
 use super::keyspaces::KeyspaceApi;
 use super::membership::MembershipApi;
 use super::{Capability, DEFAULT_PORT, Launch, NodeContext, NodeGroup, Sign};
@@ -86,6 +87,12 @@ pub trait Target: Send + Sync {
     /// Returns the commands that change the members of a running cluster, if there are any. The nodes
     /// that the suite counts as `spares` are started only when they join.
     fn membership(&self) -> Option<&dyn MembershipApi> {
+        None
+    }
+
+    /// Returns the means to look into nodes, which give the target [`Capability::Inspection`].
+    #[doc(hidden)]
+    fn inspector(&self) -> Option<&dyn Inspector> {
         None
     }
 
@@ -199,6 +206,7 @@ impl dyn Target {
     pub(crate) fn supports(&self, capability: Capability) -> bool {
         match capability {
             Capability::Membership => self.membership().is_some(),
+            Capability::Inspection => self.inspector().is_some(),
             Capability::FileOperations => self.is_sandboxed(),
             Capability::PlantedBugs => !self.is_sandboxed(),
             other => self.capabilities().contains(&other),

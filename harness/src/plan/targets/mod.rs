@@ -12,6 +12,7 @@
 
 mod capability;
 mod group;
+pub(crate) mod inspection;
 pub(crate) mod interface;
 pub(crate) mod keyspaces;
 mod marks;

@@ -4,6 +4,8 @@ pub(crate) mod clock;
 mod config;
 pub mod control;
 mod foreign;
+pub(crate) mod inspection;
+mod key_report;
 pub(crate) mod keyspaces;
 pub(crate) mod membership;
 mod settings;
@@ -26,6 +28,7 @@ use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
 use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
 use crate::plan::suite::{Mistake, Suite};
+use crate::plan::targets::inspection::Inspector;
 use crate::plan::targets::keyspaces::CONFIG_FILE;
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
@@ -76,6 +79,10 @@ impl Target for Bundled {
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
+        Some(self)
+    }
+
+    fn inspector(&self) -> Option<&dyn Inspector> {
         Some(self)
     }
 

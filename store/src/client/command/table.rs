@@ -50,7 +50,7 @@ static ROWS: &[Row] = &[
     row("kv.del", 1, MANY),
     row("kv.get", 1, MANY),
     row("kv.inspect", 1, 1),
-row("kv.keyspaces", 0, 0),
+    row("kv.keyspaces", 0, 0),
     row("kv.map", 0, 0),
     row("kv.members", 0, 0),
     row("kv.put", 2, MANY),

@@ -233,10 +233,10 @@ impl AntiEntropy {
             pages::check_copies(&page.keys, &span.buckets(), after.as_ref())?;
             let Some(last) = page.keys.last().cloned() else { return Ok(()) };
             for key in &page.keys {
-Mechanism::MerkleReceived.record(key, Some(from));
-}
-self.stats.merkle_repairs.add_all(page.keys.len() as u64);
-// An error means that another part has failed, and ends this one too.
+                Mechanism::MerkleReceived.record(key, Some(from));
+            }
+            self.stats.merkle_repairs.add_all(page.keys.len() as u64);
+            // An error means that another part has failed, and ends this one too.
             drop(arrived.send(page.keys.into_iter().zip(page.records).collect()).await);
             if !page.more {
                 return Ok(());

@@ -156,13 +156,13 @@ impl<'a, O: Other> Session<'a, O> {
             Need::Join(key, record) => {
                 let home = self.placement.home(&key);
                 if let Some(record) = record {
-let before = self.replica.get(home, &key)?;
-let is_news = before.is_none_or(|own| own.clone().join(record.clone()) != own);
-self.replica.join(home, &key, record).await?;
-if is_news {
-self.count_repair(Mechanism::MerkleReceived, &key);
-}
-}
+                    let before = self.replica.get(home, &key)?;
+                    let is_news = before.is_none_or(|own| own.clone().join(record.clone()) != own);
+                    self.replica.join(home, &key, record).await?;
+                    if is_news {
+                        self.count_repair(Mechanism::MerkleReceived, &key);
+                    }
+                }
                 let own = self.replica.get(home, &key)?;
                 Ok(Found::Joined(key, own))
             }
@@ -236,20 +236,20 @@ self.count_repair(Mechanism::MerkleReceived, &key);
             Ask::Mend(ReplicaWrite { key: key.clone(), record: record.encode(), held_for: None });
         match self.ask_for_some(ask).await? {
             Some(Answer::Done(_)) => {
-self.count_repair(Mechanism::MerkleSent, &key);
-Ok(Found::Pushed(key))
-}
+                self.count_repair(Mechanism::MerkleSent, &key);
+                Ok(Found::Pushed(key))
+            }
             Some(_) => Err(CallError::Confused.into()),
             None => Ok(Found::Refused(key)),
         }
     }
 
     fn count_repair(&self, direction: Mechanism, key: &[u8]) {
-direction.record(key, Some(self.with));
-self.stats.merkle_repairs.add();
-}
+        direction.record(key, Some(self.with));
+        self.stats.merkle_repairs.add();
+    }
 
-/// Requests some keys; `None` if this was refused, because the other keys must not wait for
+    /// Requests some keys; `None` if this was refused, because the other keys must not wait for
     /// them. A refusal of the whole tree is an error.
     async fn ask_for_some(&self, ask: Ask) -> Result<Option<Answer>, SessionError> {
         match self.ask(ask).await {

@@ -225,17 +225,17 @@ impl BroadcastState {
     }
 
     /// Traces a write that has its quorum, and returns its outcome.
-fn succeed(&self) -> Outcome {
-if let Some(mut trace) = Trace::begin(RequestKind::Write) {
-for node in self.count().acknowledgements.quorum().acknowledged() {
-trace.add(Response::Acknowledged, node, None);
-}
-trace.finish(&self.key, &self.home);
-}
-Outcome::Written(Context::default())
-}
+    fn succeed(&self) -> Outcome {
+        if let Some(mut trace) = Trace::begin(RequestKind::Write) {
+            for node in self.count().acknowledgements.quorum().acknowledged() {
+                trace.add(Response::Acknowledged, node, None);
+            }
+            trace.finish(&self.key, &self.home);
+        }
+        Outcome::Written(Context::default())
+    }
 
-/// The failure after the deadline, when no acknowledgement counts any more.
+    /// The failure after the deadline, when no acknowledgement counts any more.
     fn late(&self) -> Failure {
         let count = self.count();
         if !count.acknowledgements.is_refused() {

@@ -57,8 +57,8 @@ struct Heard {
     client: Option<Waker>,
     /// The admission of a write; reads need none.
     admission: Option<Admission>,
-/// The trace of a read.
-trace: Option<Trace>,
+    /// The trace of a read.
+    trace: Option<Trace>,
 }
 
 impl DigestRead {
@@ -74,7 +74,7 @@ impl DigestRead {
         let own = DigestRead::own_copy(coordinator, key, home)?;
         if agreement.verdict() == Some(true) {
             Trace::record(RequestKind::Read, key, home, [coordinator.me()]);
-return Some(Begun::Over(Ok(Outcome::Read(Some(own)))));
+            return Some(Begun::Over(Ok(Outcome::Read(Some(own)))));
         }
         let (levels, heard) = ((r, home.settings.w), Heard::new(agreement, None));
         DigestRead::begin(coordinator, key, home, own, Goal::Read, levels, heard)
@@ -162,7 +162,7 @@ return Some(Begun::Over(Ok(Outcome::Read(Some(own)))));
 impl Heard {
     fn new(agreement: Agreement, admission: Option<Admission>) -> Heard {
         let trace = Trace::begin(RequestKind::Read).filter(|_| admission.is_none());
-Heard { agreement, client: None, admission, trace }
+        Heard { agreement, client: None, admission, trace }
     }
 }
 
@@ -180,16 +180,16 @@ impl Question {
     }
 
     /// Traces a read whose replicas agree, and returns its outcome.
-fn finish_read(&self) -> Outcome {
-let trace = self.heard().trace.take();
-if let Some(mut trace) = trace {
-trace.add(Response::Answered, self.coordinator.me(), None);
-trace.finish(&self.key, &self.home);
-}
-Outcome::Read(Some(self.own.clone()))
-}
+    fn finish_read(&self) -> Outcome {
+        let trace = self.heard().trace.take();
+        if let Some(mut trace) = trace {
+            trace.add(Response::Answered, self.coordinator.me(), None);
+            trace.finish(&self.key, &self.home);
+        }
+        Outcome::Read(Some(self.own.clone()))
+    }
 
-/// Starts over with a request, which handles every case.
+    /// Starts over with a request, which handles every case.
     fn start_over(&self) -> Begun {
         let Question { coordinator, key, home, goal, r, w, deadline, .. } = self;
         let mut target = coordinator.target(home, *r, *w);
@@ -206,9 +206,9 @@ Outcome::Read(Some(self.own.clone()))
         let is_same = answer.as_ref().ok();
         let is_same = is_same.map(|it| matches!(it, Answer::Record(OwnCopy { same: true, .. })));
         heard.agreement.hear(from, is_same);
-if let Some(trace) = &mut heard.trace {
-trace.add(Response::Answered, from, None);
-}
+        if let Some(trace) = &mut heard.trace {
+            trace.add(Response::Answered, from, None);
+        }
         let client = heard.agreement.verdict().and_then(|_| heard.client.take());
         drop(heard);
         if let Some(client) = client {

@@ -223,7 +223,7 @@ impl Coordinator {
         admission: Admission,
     ) -> Begun {
         let trace = request_driver::begin_trace(&goal);
-let (request, actions) = Request::begin(target, goal);
+        let (request, actions) = Request::begin(target, goal);
         let mut request_driver =
             RequestDriver::new(self.clone(), key, home, deadline, request, admission, trace);
         let told = request_driver.carry_out(actions);

@@ -56,34 +56,39 @@ impl Coordinator {
         let own = self.replica.get(&home, key).ok().flatten().and_then(Record::into_acceptor);
         let (proposer, floor) = ((self.me().clone(), self.nonces.next()), self.replica.floor());
         let has_read = operations.contains(&Operation::Read);
-let has_write = operations.iter().any(|it| *it != Operation::Read);
-let mut voters = Replicas::new();
-let (mut proposal, step) =
+        let has_write = operations.iter().any(|it| *it != Operation::Read);
+        let mut voters = Replicas::new();
+        let (mut proposal, step) =
             Proposal::begin(operations, home.owners.clone(), proposer, own.as_ref(), floor);
-        let results =
-            timeout_at(deadline.into(), self.drive(&mut proposal, step, (key, &home), deadline, &mut voters))
-                .await;
+        let results = timeout_at(
+            deadline.into(),
+            self.drive(&mut proposal, step, (key, &home), deadline, &mut voters),
+        )
+        .await;
         // A replica with a new disk relies on no vote being counted after the deadline.
         let results = results.ok().flatten().filter(|_| Instant::now() < deadline);
         if results.iter().flatten().any(Result::is_ok) {
-let kinds = [has_read.then_some(RequestKind::Read), has_write.then_some(RequestKind::Write)];
-for kind in kinds.into_iter().flatten() {
-Trace::record(kind, key, &home, &voters);
-}
-}
-results.unwrap_or_else(|| {
+            let kinds =
+                [has_read.then_some(RequestKind::Read), has_write.then_some(RequestKind::Write)];
+            for kind in kinds.into_iter().flatten() {
+                Trace::record(kind, key, &home, &voters);
+            }
+        }
+        results.unwrap_or_else(|| {
             self.replica.wake();
             proposal.give_up()
         })
     }
 
     /// Leaves in `voters` the replicas that replied to the last ballot, or to any round of a read without one.
-async fn drive(
+    async fn drive(
         &self,
         proposal: &mut Proposal,
         mut step: ProposalStep,
         (key, home): (&Bytes, &Home),
-        deadline: Instant, voters: &mut Replicas) -> Option<Results> {
+        deadline: Instant,
+        voters: &mut Replicas,
+    ) -> Option<Results> {
         let mut longest_call = Duration::ZERO;
         loop {
             step = match step {
@@ -101,9 +106,9 @@ async fn drive(
                 ProposalStep::Send(call) => {
                     let sent = Some(Instant::now()).filter(|now| *now < deadline)?;
                     if matches!(call, Call::Propose(_)) {
-voters.clear();
-}
-let mut answers = self.send_to_owners(key, home, &call, deadline);
+                        voters.clear();
+                    }
+                    let mut answers = self.send_to_owners(key, home, &call, deadline);
                     // Yields first, so that other tasks can add their votes to the same commit.
                     yield_to_ready_tasks().await;
                     self.replica.lead();
@@ -111,9 +116,9 @@ let mut answers = self.send_to_owners(key, home, &call, deadline);
                         let (index, answer) = answers.recv().await?;
                         let reply = answer.and_then(|answer| understood(answer, key, false));
                         if reply.is_ok() && !voters.contains(&home.owners[index]) {
-voters.push(home.owners[index].clone());
-}
-if let Some(step) =
+                            voters.push(home.owners[index].clone());
+                        }
+                        if let Some(step) =
                             proposal.receive(&home.owners[index], reply, self.replica.now_ms())
                         {
                             longest_call = longest_call.max(sent.elapsed());

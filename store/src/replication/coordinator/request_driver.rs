@@ -43,8 +43,8 @@ pub(super) struct RequestDriver {
     has_queued_writes: bool,
     wake: Option<(Instant, Patience)>,
     /// `None` once the client has its answer.
-trace: Option<Trace>,
-_admission: Admission,
+    trace: Option<Trace>,
+    _admission: Admission,
 }
 
 /// Spared replicas are asked after this fraction (1/100) of a request's time.
@@ -54,14 +54,14 @@ const STAND_IN_SHARE: u32 = 4;
 
 /// Begins the trace of a request, with the acknowledgements that it takes over from a broadcast.
 pub(super) fn begin_trace(goal: &Goal) -> Option<Trace> {
-let kind = if matches!(goal, Goal::Read) { RequestKind::Read } else { RequestKind::Write };
-let mut trace = Trace::begin(kind)?;
-if let Goal::Again(_, quorum) = goal {
-for node in quorum.acknowledged() {
-trace.add(Response::Acknowledged, node, None);
-}
-}
-Some(trace)
+    let kind = if matches!(goal, Goal::Read) { RequestKind::Read } else { RequestKind::Write };
+    let mut trace = Trace::begin(kind)?;
+    if let Goal::Again(_, quorum) = goal {
+        for node in quorum.acknowledged() {
+            trace.add(Response::Acknowledged, node, None);
+        }
+    }
+    Some(trace)
 }
 
 impl RequestDriver {
@@ -72,7 +72,9 @@ impl RequestDriver {
         home: Arc<Home>,
         deadline: Instant,
         request: Request,
-        admission: Admission, trace: Option<Trace>) -> RequestDriver {
+        admission: Admission,
+        trace: Option<Trace>,
+    ) -> RequestDriver {
         RequestDriver {
             _admission: admission,
             coordinator,
@@ -84,7 +86,8 @@ impl RequestDriver {
             open: 0,
             mailbox: None,
             has_queued_writes: false,
-            wake: None, trace,
+            wake: None,
+            trace,
         }
     }
 
@@ -102,9 +105,9 @@ impl RequestDriver {
                 }
                 Action::Answer(result) => {
                     if let Some(trace) = self.trace.take().filter(|_| result.is_ok()) {
-trace.finish(&self.key, &self.home);
-}
-if result.is_err() {
+                        trace.finish(&self.key, &self.home);
+                    }
+                    if result.is_err() {
                         Mark::QuorumMissed.hit();
                         self.coordinator.stats.quorum_failures.add();
                     }
@@ -195,30 +198,30 @@ if result.is_err() {
     }
 
     /// Passes the result of a call to the request.
-fn receive(&mut self, id: &CallId, result: Result<Reply, CallError>) -> Actions {
-if result.is_ok() {
-self.record_response(id);
-}
-self.request.hear(id, result)
-}
+    fn receive(&mut self, id: &CallId, result: Result<Reply, CallError>) -> Actions {
+        if result.is_ok() {
+            self.record_response(id);
+        }
+        self.request.hear(id, result)
+    }
 
-fn record_response(&mut self, CallId { to, purpose }: &CallId) {
-let (response, fallback_for) = match purpose {
-Purpose::Repair => return Mechanism::ReadRepair.record(&self.key, Some(to)),
-// An answer that arrives during the write-back has no part in the result.
-Purpose::Read | Purpose::ReadFor(_) if self.request.is_storing() => return,
-Purpose::Read => (Response::Answered, None),
-Purpose::ReadFor(owner) => (Response::Answered, Some(owner)),
-Purpose::Update | Purpose::Store => (Response::Acknowledged, None),
-Purpose::HoldFor(owner) => (Response::Acknowledged, Some(owner)),
-Purpose::Forward => (Response::Coordinated, None),
-};
-if let Some(trace) = &mut self.trace {
-trace.add(response, to, fallback_for);
-}
-}
+    fn record_response(&mut self, CallId { to, purpose }: &CallId) {
+        let (response, fallback_for) = match purpose {
+            Purpose::Repair => return Mechanism::ReadRepair.record(&self.key, Some(to)),
+            // An answer that arrives during the write-back has no part in the result.
+            Purpose::Read | Purpose::ReadFor(_) if self.request.is_storing() => return,
+            Purpose::Read => (Response::Answered, None),
+            Purpose::ReadFor(owner) => (Response::Answered, Some(owner)),
+            Purpose::Update | Purpose::Store => (Response::Acknowledged, None),
+            Purpose::HoldFor(owner) => (Response::Acknowledged, Some(owner)),
+            Purpose::Forward => (Response::Coordinated, None),
+        };
+        if let Some(trace) = &mut self.trace {
+            trace.add(response, to, fallback_for);
+        }
+    }
 
-/// Begins a call. Returns the result if it is known at once.
+    /// Begins a call. Returns the result if it is known at once.
     fn call(&mut self, id: CallId, call: Call) -> Option<(CallId, Result<Reply, CallError>)> {
         if id.to != *self.coordinator.me() {
             return self.ask_other(id, call);

@@ -46,11 +46,11 @@ impl WriteQuorum {
     }
 
     /// Replicas that have acknowledged.
-pub(crate) fn acknowledged(&self) -> impl Iterator<Item = &NodeId> {
-self.tally.replicas().iter().filter(|node| self.tally.has_answered(node))
-}
+    pub(crate) fn acknowledged(&self) -> impl Iterator<Item = &NodeId> {
+        self.tally.replicas().iter().filter(|node| self.tally.has_answered(node))
+    }
 
-/// Replicas that have not acknowledged; each of them gets a hint.
+    /// Replicas that have not acknowledged; each of them gets a hint.
     pub fn unacknowledged(&self) -> Replicas {
         self.tally.missing()
     }

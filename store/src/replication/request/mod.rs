@@ -173,11 +173,11 @@ impl Request {
     }
 
     /// Whether the write phase has begun.
-pub(super) fn is_storing(&self) -> bool {
-self.storing.is_some()
-}
+    pub(super) fn is_storing(&self) -> bool {
+        self.storing.is_some()
+    }
 
-fn start(&mut self) {
+    fn start(&mut self) {
         let write = match &self.goal {
             Goal::Read | Goal::Expire { .. } => return self.ask_copies(),
             Goal::Again(record, quorum) => {

@@ -74,7 +74,7 @@ fn same(metrics: &Exposition) -> BTreeMap<String, f64> {
         ("hints_dropped", sum("schism_hints_dropped_total")),
         ("exchanges", sum("schism_merkle_exchanges_total")),
         ("exchanged_records", sum("schism_merkle_exchanged_records_total")),
-("merkle_repairs", sum("schism_merkle_repairs_total")),
+        ("merkle_repairs", sum("schism_merkle_repairs_total")),
         ("exchange_sent_bytes", sum("schism_merkle_exchange_sent_bytes_total")),
         ("exchange_received_bytes", sum("schism_merkle_exchange_received_bytes_total")),
         ("stand_ins", sum("schism_stand_ins_total")),

@@ -1,0 +1,72 @@
+//! The interface of a target that can show its replicas and its failure detector.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use anyhow::Result;
+use serde::Serialize;
+use workloads::BoxFuture;
+
+use super::NodeContext;
+
+/// Looks into running nodes without changing them.
+pub trait Inspector: Send + Sync {
+    /// Asks all `nodes` at once what they hold of `key`. Fails only if none of them answers within `timeout`.
+    fn show_key<'a>(
+        &'a self,
+        nodes: &'a [NodeContext],
+        key: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<KeyReport>>;
+
+    /// Returns what `node` believes of the others.
+    fn peer_view<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<PeerView>>;
+
+    /// Returns the variables that make `node` record events, and request traces if it runs on this machine.
+    fn recording_environment(&self, node: &NodeContext, is_local: bool)
+    -> BTreeMap<String, String>;
+}
+
+/// What the nodes hold of one key. It prints as escaped text, and serializes as the target's own JSON.
+#[derive(Debug, Serialize)]
+#[serde(transparent)]
+pub struct KeyReport {
+    #[serde(skip)]
+    pub(crate) text: String,
+    pub(crate) json: serde_json::Value,
+}
+
+impl fmt::Display for KeyReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// What one node believes of the others. It prints as one line, which is empty if all is well.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct PeerView {
+    /// The nodes that it has marked down.
+    pub down: Vec<String>,
+    /// The nodes whose heartbeats it misses, while too few others confirm that.
+    pub suspected: Vec<String>,
+    /// The number of hints that it holds for others.
+    pub hints: u64,
+}
+
+impl fmt::Display for PeerView {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let PeerView { down, suspected, hints } = self;
+        let plural = if *hints == 1 { "" } else { "s" };
+        let mut parts = Vec::new();
+        parts.extend((!down.is_empty()).then(|| format!("marks {} down", down.join(", "))));
+        parts.extend((!suspected.is_empty()).then(|| format!("suspects {}", suspected.join(", "))));
+        parts.extend((*hints > 0).then(|| format!("holds {hints} hint{plural}")));
+        f.write_str(&parts.join("; "))
+    }
+}

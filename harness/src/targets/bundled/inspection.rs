@@ -1,0 +1,78 @@
+//! Asks the nodes of the bundled store for their copies of a key, and for their view of each other.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use results::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
+use store::client::resp::Reply;
+use store::replication::inspection::KeyState;
+use workloads::BoxFuture;
+
+use super::key_report::{self, NodeReply};
+use super::{Bundled, control};
+use crate::cluster::tasks::join_all;
+use crate::plan::targets::NodeContext;
+use crate::plan::targets::inspection::{Inspector, KeyReport, PeerView};
+
+/// Names the file for a node's events. A node of an earlier release ignores a variable, and would refuse an option.
+pub(crate) const EVENTS_VARIABLE: &str = "SCHISM_STORE_EVENTS";
+/// Names the file for its request traces.
+pub(crate) const TRACES_VARIABLE: &str = "SCHISM_STORE_TRACES";
+
+impl Inspector for Bundled {
+    fn show_key<'a>(
+        &'a self,
+        nodes: &'a [NodeContext],
+        key: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<KeyReport>> {
+        Box::pin(async move {
+            let mut requests = Vec::new();
+            for node in nodes {
+                requests.push(async move {
+                    NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
+                });
+            }
+            key_report::build(key, &join_all(requests).await)
+        })
+    }
+
+    fn peer_view<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<PeerView>> {
+        Box::pin(async move {
+            let info = control::info(node.address, timeout).await?;
+            let names = |field: &str| {
+                let list = info.lines().find_map(|it| it.strip_prefix(field)).unwrap_or_default();
+                list.split_terminator(',').map(str::to_owned).collect()
+            };
+            Ok(PeerView {
+                down: names("nodes_down_list:"),
+                suspected: names("nodes_suspected_list:"),
+                hints: control::field(&info, "hints_pending")?,
+            })
+        })
+    }
+
+    fn recording_environment(
+        &self,
+        node: &NodeContext,
+        is_local: bool,
+    ) -> BTreeMap<String, String> {
+        let entry =
+            |name: &str, file: &str| (name.to_owned(), node.home.join(file).display().to_string());
+        let mut variables = BTreeMap::from([entry(EVENTS_VARIABLE, STORE_EVENTS_FILE)]);
+        variables.extend(is_local.then(|| entry(TRACES_VARIABLE, STORE_TRACES_FILE)));
+        variables
+    }
+}
+
+async fn inspect(node: &NodeContext, key: &str, timeout: Duration) -> Result<KeyState> {
+    match control::ask(node.address, &["KV.INSPECT", key], timeout).await? {
+        Reply::Bulk(text) => yaml::parse(&text).context("KV.INSPECT did not describe a key"),
+        other => bail!("KV.INSPECT returned {other:?}"),
+    }
+}

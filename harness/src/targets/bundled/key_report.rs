@@ -1,0 +1,127 @@
+//! Puts the nodes' copies of one key side by side, as text and as JSON.
+//!
+//! ```text
+//! n1  replica   "milk" @n1:1 | "eggs" @n3:1  clock {n1:1 n3:1}
+//! n4  fallback  hint for n2: "eggs" @n3:1  clock {n3:1}
+//! ```
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, bail};
+use itertools::Itertools as _;
+use logs::escape::escape_except;
+use serde_json::{Map, json};
+use store::replication::inspection::{Counters, KeyPlacement, KeyState, RecordState};
+
+use crate::plan::targets::inspection::KeyReport;
+
+pub(super) struct NodeReply {
+    pub(super) node: String,
+    pub(super) state: Result<KeyState>,
+}
+
+/// Uses the placement of the first node that answered, and notes where another's differs.
+pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
+    let states: Vec<&KeyState> = replies.iter().filter_map(|it| it.state.as_ref().ok()).collect();
+    let Some(KeyState { placement, .. }) = states.first().copied() else {
+        let error = |it: &NodeReply| Some(format!("{}: {:#}", it.node, it.state.as_ref().err()?));
+        bail!("no node answers ({})", replies.iter().filter_map(error).join("; "));
+    };
+    let KeyPlacement { keyspace, settings, position, replicas, fallbacks, .. } = placement;
+    let then = if fallbacks.is_empty() { "" } else { ", then " };
+    let mut lines = vec![
+        format!(
+            "{key} is at {:.1} % of the ring, in keyspace {keyspace} {settings}",
+            position * 100.0
+        ),
+        format!("preference list: {}{then}{}", replicas.join(" "), fallbacks.join(" ")),
+    ];
+    let actors = Actors::of(&states);
+    let width = replies.iter().map(|it| it.node.len()).max().unwrap_or(0);
+    let rank = |node: &str| replicas.iter().chain(fallbacks).position(|it| it == node);
+    let mut nodes = Map::new();
+    for NodeReply { node, state } in
+        replies.iter().sorted_by_key(|it| rank(&it.node).unwrap_or(usize::MAX))
+    {
+        let role = match rank(node) {
+            Some(rank) if rank < replicas.len() => "replica",
+            Some(_) => "fallback",
+            None => "other",
+        };
+        let (mut json, rows) = match state {
+            Ok(state) => (json!(state), actors.rows(state, placement)),
+            Err(error) => {
+                (json!({ "error": format!("{error:#}") }), vec![format!("no answer: {error:#}")])
+            }
+        };
+        lines.extend(rows.iter().map(|row| format!("{node:width$}  {role:8}  {row}")));
+        json["role"] = role.into();
+        nodes.insert(node.clone(), json);
+    }
+    Ok(KeyReport {
+        text: lines.iter().map(|it| escape_except(it, &[])).join("\n"),
+        json: json!({ "key": key, "placement": placement, "nodes": nodes }),
+    })
+}
+
+/// The actors in all vector clocks. An epoch has many digits, so the actors of a node are shown as `n1`, `n1#2`, ….
+struct Actors<'a>(BTreeSet<&'a str>);
+
+impl<'a> Actors<'a> {
+    fn of(states: &[&'a KeyState]) -> Actors<'a> {
+        let records =
+            states.iter().copied().flat_map(|it| it.record.iter().chain(it.hints.values()));
+        Actors(records.flat_map(|it| it.clock.keys()).map(String::as_str).collect())
+    }
+
+    fn name(&self, actor: &str) -> String {
+        let node = actor.split('/').next().unwrap_or(actor);
+        match self
+            .0
+            .iter()
+            .filter(|it| it.split('/').next() == Some(node))
+            .position(|it| *it == actor)
+        {
+            None | Some(0) => node.to_owned(),
+            Some(index) => format!("{node}#{}", index + 1),
+        }
+    }
+
+    fn counters(&self, counters: &Counters, separator: &str) -> String {
+        counters
+            .iter()
+            .map(|(actor, counter)| format!("{}:{counter}", self.name(actor)))
+            .join(separator)
+    }
+
+    fn record(&self, record: &RecordState) -> String {
+        let quote = |text: &String| format!("\"{}\"", text.replace('"', "\\\""));
+        let mut values = record.values.iter().map(|it| {
+            let value = it.value.as_ref().map_or_else(|| "tombstone".to_owned(), quote);
+            format!("{value} @{}", self.counters(&it.written, ","))
+        });
+        let values =
+            if record.values.is_empty() { "no value".to_owned() } else { values.join(" | ") };
+        if record.clock.is_empty() {
+            return values;
+        }
+        format!("{values}  clock {{{}}}", self.counters(&record.clock, " "))
+    }
+
+    fn rows(&self, state: &KeyState, shown: &KeyPlacement) -> Vec<String> {
+        let mut rows: Vec<String> = state.record.iter().map(|it| self.record(it)).collect();
+        rows.extend(
+            state.hints.iter().map(|(owner, it)| format!("hint for {owner}: {}", self.record(it))),
+        );
+        if rows.is_empty() {
+            rows.push("nothing".to_owned());
+        }
+        if state.catching_up {
+            rows[0] += " (catching up)";
+        }
+        if state.placement.replicas != shown.replicas {
+            rows.push(format!("places the key on {}", state.placement.replicas.join(" ")));
+        }
+        rows
+    }
+}
