@@ -13,8 +13,10 @@ use libyaml_rs::{self as libyaml, yaml_parser_t};
 pub(super) enum Kind {
     Scalar,
     Alias,
-    /// The start of a list or a map.
-    Open,
+    /// The start of a list.
+    List,
+    /// The start of a map.
+    Map,
     Close,
     /// The start or the end of a document.
     Other,
@@ -24,6 +26,10 @@ pub(super) struct Event {
     pub(super) kind: Kind,
     /// The anchor that the node defines, or that the alias refers to.
     pub(super) anchor: Option<CString>,
+    /// The value of a scalar, without its quotes and escapes.
+    pub(super) content: String,
+    /// The byte at which the event starts in the text.
+    pub(super) offset: usize,
     /// The length of the event in the text.
     pub(super) bytes: usize,
     /// Line and column, from one.
@@ -52,7 +58,7 @@ pub(super) fn try_for_each<E>(
 unsafe fn next(parser: *mut yaml_parser_t) -> Option<Event> {
     let mut raw = MaybeUninit::uninit();
     // SAFETY: a successful call initializes the event, whose type selects the field of the union. An anchor is
-    // null or a C string, and is copied before the event is deleted.
+    // null or a C string, and a scalar has `length` bytes. Both are copied before the event is deleted.
     unsafe {
         if !libyaml::yaml_parser_parse(parser, raw.as_mut_ptr()).ok {
             return None;
@@ -62,16 +68,23 @@ unsafe fn next(parser: *mut yaml_parser_t) -> Option<Event> {
             libyaml::YAML_STREAM_END_EVENT | libyaml::YAML_NO_EVENT => return None,
             libyaml::YAML_SCALAR_EVENT => (Kind::Scalar, raw.data.scalar.anchor),
             libyaml::YAML_ALIAS_EVENT => (Kind::Alias, raw.data.alias.anchor),
-            libyaml::YAML_SEQUENCE_START_EVENT => (Kind::Open, raw.data.sequence_start.anchor),
-            libyaml::YAML_MAPPING_START_EVENT => (Kind::Open, raw.data.mapping_start.anchor),
+            libyaml::YAML_SEQUENCE_START_EVENT => (Kind::List, raw.data.sequence_start.anchor),
+            libyaml::YAML_MAPPING_START_EVENT => (Kind::Map, raw.data.mapping_start.anchor),
             libyaml::YAML_SEQUENCE_END_EVENT | libyaml::YAML_MAPPING_END_EVENT => {
                 (Kind::Close, std::ptr::null_mut())
             }
             _ => (Kind::Other, std::ptr::null_mut()),
         };
+        let content: &[u8] = if kind == Kind::Scalar {
+            std::slice::from_raw_parts(raw.data.scalar.value, raw.data.scalar.length as usize)
+        } else {
+            &[]
+        };
         let event = Event {
             kind,
             anchor: (!anchor.is_null()).then(|| CStr::from_ptr(anchor.cast()).to_owned()),
+            content: String::from_utf8_lossy(content).into_owned(),
+            offset: raw.start_mark.index as usize,
             bytes: raw.end_mark.index.saturating_sub(raw.start_mark.index) as usize,
             position: (raw.start_mark.line + 1, raw.start_mark.column + 1),
         };

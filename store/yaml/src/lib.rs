@@ -4,6 +4,7 @@
 //! to gigabytes.
 
 mod events;
+mod replace;
 
 use std::collections::BTreeMap;
 use std::ffi::CString;
@@ -12,6 +13,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde_yaml::Error;
 
 use self::events::{Event, Kind};
+pub use self::replace::replace_values;
 
 /// The size of the largest text that [`parse`] accepts.
 pub const BYTES_MAX: usize = 1 << 20;
@@ -71,7 +73,7 @@ impl Extent {
     fn add(&mut self, event: Event) -> Result<(), String> {
         self.nodes += usize::from(event.kind != Kind::Close);
         match event.kind {
-            Kind::Open => self.start(event)?,
+            Kind::List | Kind::Map => self.start(event)?,
             Kind::Scalar => self.start(event).map(|()| self.finish())?,
             Kind::Close => self.finish(),
             Kind::Alias => {
