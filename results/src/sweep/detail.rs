@@ -2,7 +2,8 @@
 
 use checker::Verdict;
 
-use super::{Cell, Expected, Promise, Staleness};
+use super::figures::{DASH, table};
+use super::{Cell, Expected, Promise, Samples, Staleness};
 use crate::chart::{Axis, Curve, curves};
 use crate::text::quantity::{self, percent};
 use crate::text::table::Table;
@@ -15,49 +16,38 @@ pub(super) struct Detail<'s> {
     /// Staleness in versions and in time, as SVG. Empty if both would be flat at zero.
     pub(super) charts: Vec<String>,
     pub(super) has_closed_form: bool,
-    pub(super) staleness: String,
 }
 
-impl Detail<'_> {
-    pub(super) fn of(index: usize, cell: &Cell) -> Detail<'_> {
-        let promises = cell.promises.iter().map(|it| promise(it, cell.runs.len())).collect();
-        let sides = cell.clients.iter().map(|it| {
-            [&[it.side.name().to_owned()][..], &it.reads.cells(), &it.writes.cells()].concat()
-        });
-        let numbers = ["Reads", "p50", "p99", "Writes", "p50", "p99"];
+impl<'s> Detail<'s> {
+    pub(super) fn of(index: usize, cell: &'s Cell, samples: Option<&Samples>) -> Detail<'s> {
         let measured = cell.staleness.as_ref();
         Detail {
             index,
             cell,
-            promises: Table::new(&["Property", "Runs", "Theory"], &[], promises),
-            clients: Table::new(&["Clients"], &numbers, sides.collect()),
+            promises: property_table(cell),
+            clients: cell.client_table(samples),
             charts: measured.map(charts).unwrap_or_default(),
             has_closed_form: measured.is_some_and(|it| !it.closed_form.is_empty()),
-            staleness: measured.map_or(
-                "No read could be measured for staleness.".to_owned(),
-                |it| {
-                    let reads = quantity::counted(it.reads, "read");
-                    format!(
-                        "{} of {reads} missed an acknowledged write.",
-                        percent(cell.stale_share())
-                    )
-                },
-            ),
         }
     }
 }
 
+/// Returns the verdicts of a cell beside the predictions.
+pub(super) fn property_table(cell: &Cell) -> Table {
+    let rows = cell.promises.iter().map(|it| promise(it, cell.runs.len()));
+    table(&["Property", "Runs", "Theory"], &[], rows.collect())
+}
+
 fn promise(promise: &Promise, runs: usize) -> Vec<String> {
     let seen = match promise.verdict {
-        Verdict::Valid => "held".to_owned(),
-        Verdict::Unknown => "unknown".to_owned(),
         Verdict::Invalid => format!("violated in {} of {runs}", promise.broken_runs),
+        _ => promise.outcome().to_owned(),
     };
-    let theory = promise.expected.as_ref().map_or("–".to_owned(), |expected| match expected {
+    let theory = promise.expected.as_ref().map_or(DASH.to_owned(), |expected| match expected {
         Expected::Holds => expected.name().to_owned(),
         Expected::MayBreak(why) | Expected::Breaks(why) => format!("{}: {why}", expected.name()),
     });
-    vec![promise.name.clone(), quantity::together(&seen), theory]
+    vec![promise.label().to_owned(), quantity::together(&seen), theory]
 }
 
 fn charts(staleness: &Staleness) -> Vec<String> {

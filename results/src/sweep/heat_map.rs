@@ -1,10 +1,13 @@
 //! The heat map of a sweep: two lines for each configuration, of reads and writes, and some columns for each fault.
 //!
-//! Worse is darker. Every tile also shows its number, so that nothing depends on colour alone.
+//! Worse is darker. Every tile also shows its number, so that nothing depends on colour alone. A column without any
+//! figure is left out, and tail latency is the highest percentile for which there are enough samples.
 
-use std::collections::BTreeSet;
+use itertools::Itertools as _;
 
-use super::{Cell, Promise, Service, Side, Sweep};
+use super::figures::DASH;
+use super::{Cell, Heading, Proportion, Service, Side, Sweep};
+use crate::latency::percentiles::Percentile;
 use crate::latency::quantiles::median;
 use crate::text::quantity::percent;
 
@@ -12,116 +15,155 @@ use crate::text::quantity::percent;
 const SLOWEST: f64 = 300.0;
 
 pub(super) struct HeatMap<'s> {
-    pub(super) columns: Vec<Column<'s>>,
-    pub(super) rows: Vec<Row<'s>>,
+    pub(super) rows: Vec<String>,
+    /// The figures without a fault, over all cells of a row.
+    pub(super) baseline: Vec<Column>,
+    pub(super) groups: Vec<Group<'s>>,
 }
 
 /// The columns of one fault.
-pub(super) struct Column<'s> {
-    pub(super) name: &'s str,
-    pub(super) about: &'s str,
-    /// The sides whose availability is shown. The 99th percentile is that of the first.
-    pub(super) sides: Vec<Side>,
+pub(super) struct Group<'s> {
+    pub(super) fault: &'s Heading,
+    /// The cell of each row with its index, if it has a run.
+    pub(super) cells: Vec<Option<(usize, &'s Cell)>>,
+    pub(super) columns: Vec<Column>,
 }
 
-pub(super) struct Row<'s> {
-    pub(super) name: String,
-    /// Median and 99th percentile without a fault, of reads and of writes.
-    pub(super) calm: [[Tile; 2]; 2],
-    pub(super) blocks: Vec<Block<'s>>,
+pub(super) struct Column {
+    pub(super) heading: String,
+    /// The tiles of each row's reads and writes.
+    pub(super) tiles: Vec<[Tile; 2]>,
 }
 
-/// The tiles of one cell.
-pub(super) struct Block<'s> {
-    /// Index of the cell, for the link to its details.
-    pub(super) index: usize,
-    pub(super) promises: &'s [Promise],
-    /// The tiles of reads and of writes.
-    pub(super) lines: [Vec<Tile>; 2],
-}
-
+#[derive(Default)]
 pub(super) struct Tile {
     pub(super) text: String,
+    pub(super) margin: String,
     /// CSS class of the colour.
     pub(super) class: &'static str,
     /// Strength of the colour, from 0 to 100.
     pub(super) heat: u8,
 }
 
+/// The cells from which each row's figures come.
+struct Source<'s> {
+    rows: Vec<Vec<&'s Cell>>,
+    lowest_us: u64,
+}
+
 impl HeatMap<'_> {
     pub(super) fn of(sweep: &Sweep) -> HeatMap<'_> {
-        let columns = sweep.faults.iter().map(|fault| {
-            let cells = sweep.cells.iter().filter(|cell| cell.fault == fault.name);
-            let mut sides: BTreeSet<_> =
-                cells.flat_map(|it| &it.clients).map(|it| it.side).collect();
-            sides.remove(&Side::NoFault);
-            let sides = if sides.is_empty() { vec![Side::NoFault] } else { Vec::from_iter(sides) };
-            Column { name: &fault.name, about: &fault.about, sides }
-        });
-        let columns: Vec<_> = columns.collect();
+        let (names, rows): (Vec<_>, Vec<_>) = sweep.rows().into_iter().unzip();
         let clients = sweep.cells.iter().flat_map(|cell| &cell.clients);
         let medians = clients.flat_map(|it| [it.reads.latency_us.p50, it.writes.latency_us.p50]);
-        let lowest = medians.flatten().min().unwrap_or(1);
-        let rows = sweep.rows().into_iter().map(|(name, cells)| {
-            let block = |column: &Column<'_>| {
-                let found = cells.iter().find(|(_, cell)| cell.fault == column.name);
-                Block::of(found.copied(), &column.sides, lowest)
-            };
-            let calm = [0, 1].map(|line| calm(&cells, line).map(|it| Tile::latency(it, lowest)));
-            Row { name, calm, blocks: columns.iter().map(block).collect() }
+        let lowest_us = medians.flatten().min().unwrap_or(1);
+        let groups = sweep.faults.iter().map(|fault| {
+            let cells =
+                rows.iter().map(|row| row.iter().copied().find(|it| it.1.fault == fault.name));
+            let cells = cells.collect_vec();
+            let rows = cells.iter().map(|cell| cell.iter().map(|it| it.1).collect()).collect();
+            Group {
+                fault,
+                cells,
+                columns: Source { rows, lowest_us }.under_fault(sweep.sides(fault)),
+            }
         });
-        HeatMap { rows: rows.collect(), columns }
+        let groups = groups.collect();
+        let rows = rows.iter().map(|row| row.iter().map(|it| it.1).collect()).collect();
+        HeatMap { rows: names, baseline: Source { rows, lowest_us }.baseline(), groups }
     }
 }
 
-/// Returns p50 and p99 without a fault, each as the median over the cells of a row.
-fn calm(cells: &[(usize, &Cell)], line: usize) -> [Option<u64>; 2] {
-    let services = || cells.iter().filter_map(|(_, cell)| service(cell, Side::NoFault, line));
-    let p50: Vec<u64> = services().filter_map(|it| it.latency_us.p50).collect();
-    let p99: Vec<u64> = services().filter_map(|it| it.latency_us.p99).collect();
-    [p50, p99].map(|values| Some(median(values.into_iter().map(|it| it as f64))? as u64))
-}
+impl Source<'_> {
+    fn baseline(&self) -> Vec<Column> {
+        let side = Side::NoFault;
+        let mut columns =
+            vec![self.availability("answered", side), self.latency(side, Percentile::P50)];
+        columns.extend(self.tail_latency(side));
+        columns.retain(|it| it.figures() > 0);
+        columns
+    }
 
-fn service(cell: &Cell, side: Side, line: usize) -> Option<&Service> {
-    Some(cell.on(side)?.operations()[line].1)
-}
+    fn under_fault(&self, mut sides: Vec<Side>) -> Vec<Column> {
+        sides.retain(|side| *side != Side::NoFault);
+        let mut columns = sides.iter().map(|&it| self.availability(it.name(), it)).collect_vec();
+        columns.extend(sides.first().map(|&side| {
+            self.tail_latency(side).unwrap_or_else(|| self.latency(side, Percentile::P50))
+        }));
+        columns.push(self.staleness());
+        columns.retain(|it| it.figures() > 0);
+        columns
+    }
 
-impl<'s> Block<'s> {
-    /// Returns the tiles of a cell, which are empty if it has no run.
-    fn of(found: Option<(usize, &'s Cell)>, sides: &[Side], lowest: u64) -> Block<'s> {
-        let (index, cell) = found.unzip();
-        let mut lines = [0, 1].map(|line| {
-            let on = |side: Side| service(cell?, side, line);
-            let answered = sides.iter().map(|it| on(*it).and_then(Service::availability));
-            let p99 = Tile::latency(on(sides[0]).and_then(|it| it.latency_us.p99), lowest);
-            answered.map(Tile::availability).chain([p99]).collect::<Vec<_>>()
+    fn column(&self, heading: &str, side: Side, tile: &dyn Fn(&[&Service]) -> Tile) -> Column {
+        let tiles = self.rows.iter().map(|cells| {
+            let clients = cells.iter().filter_map(|cell| cell.on(side));
+            let (reads, writes): (Vec<_>, Vec<_>) =
+                clients.map(|it| (&it.reads, &it.writes)).unzip();
+            [tile(&reads), tile(&writes)]
         });
-        lines[0].push(Tile::staleness(cell.and_then(Cell::stale_share)));
-        lines[1].push(Tile::new(String::new(), "stale", None));
-        let promises = cell.map(|cell| &cell.promises[..]).unwrap_or_default();
-        Block { index: index.unwrap_or_default(), promises, lines }
+        Column { heading: heading.to_owned(), tiles: tiles.collect() }
+    }
+
+    fn availability(&self, heading: &str, side: Side) -> Column {
+        self.column(heading, side, &|services| {
+            let answered = services.iter().map(|it| it.latency_us.count).sum();
+            let due = services.iter().map(|it| it.due).sum();
+            Tile::share(Proportion::new(answered, due), "refused", |share| 1.0 - share)
+        })
+    }
+
+    /// Returns the median of `percentile` over the cells of each row.
+    fn latency(&self, side: Side, percentile: Percentile) -> Column {
+        self.column(&percentile.to_string(), side, &|services| {
+            let values = services.iter().filter_map(|it| it.latency_us.at(percentile));
+            Tile::latency(median(values.map(|it| it as f64)), self.lowest_us)
+        })
+    }
+
+    /// Returns the highest percentile that three quarters of the lines with a median have.
+    fn tail_latency(&self, side: Side) -> Option<Column> {
+        let medians = self.latency(side, Percentile::P50).figures();
+        let columns = [Percentile::P99, Percentile::P90].map(|it| self.latency(side, it));
+        columns.into_iter().find(|column| column.figures() * 4 >= medians * 3)
+    }
+
+    fn staleness(&self) -> Column {
+        let tiles = self.rows.iter().map(|cells| {
+            let stale = cells.first().map_or(Proportion::new(0, 0), |cell| cell.stale_reads());
+            // The root makes one stale read of a hundred visible.
+            [Tile::share(stale, "stale", f64::sqrt), Tile::default()]
+        });
+        Column { heading: "stale".to_owned(), tiles: tiles.collect() }
+    }
+}
+
+impl Column {
+    fn figures(&self) -> usize {
+        self.tiles
+            .iter()
+            .flatten()
+            .filter(|tile| !tile.text.is_empty() && tile.text != DASH)
+            .count()
     }
 }
 
 impl Tile {
     fn new(text: String, class: &'static str, heat: Option<f64>) -> Tile {
-        Tile { text, class, heat: (heat.unwrap_or(0.0).clamp(0.0, 1.0) * 100.0) as u8 }
+        let heat = (heat.unwrap_or(0.0).clamp(0.0, 1.0) * 100.0) as u8;
+        Tile { text, margin: String::new(), class, heat }
     }
 
-    fn availability(share: Option<f64>) -> Tile {
-        Tile::new(percent(share), "refused", share.map(|share| 1.0 - share))
+    fn share(proportion: Proportion, class: &'static str, heat: fn(f64) -> f64) -> Tile {
+        let share = proportion.share();
+        Tile { margin: proportion.margin(), ..Tile::new(percent(share), class, share.map(heat)) }
     }
 
-    fn staleness(share: Option<f64>) -> Tile {
-        // The root makes one stale read of a hundred visible.
-        Tile::new(percent(share), "stale", share.map(f64::sqrt))
-    }
-
-    fn latency(microseconds: Option<u64>, lowest: u64) -> Tile {
-        let text = microseconds.map_or("–".to_owned(), |us| {
-            let decimals = usize::from(us < 1_000) + usize::from(us < 10_000);
-            format!("{:.decimals$}", us as f64 / 1e3)
+    fn latency(microseconds: Option<f64>, lowest_us: u64) -> Tile {
+        let text = microseconds.map_or(DASH.to_owned(), |us| {
+            let decimals = usize::from(us < 1e3) + usize::from(us < 1e4);
+            format!("{:.decimals$}", us / 1e3)
         });
-        Tile::new(text, "slow", microseconds.map(|us| (us as f64 / lowest as f64).log(SLOWEST)))
+        Tile::new(text, "slow", microseconds.map(|us| (us / lowest_us as f64).log(SLOWEST)))
     }
 }

@@ -2,28 +2,30 @@
 
 use askama::Template;
 
-use super::Sweep;
 use super::detail::Detail;
 use super::heat_map::HeatMap;
+use super::{Samples, Sweep};
 use crate::text::quantity;
 
 #[derive(Template)]
 #[template(path = "sweep.html")]
 struct Page<'s> {
     sweep: &'s Sweep,
+    remark: &'s str,
     effort: String,
     map: HeatMap<'s>,
     /// Name, description and cells of each row.
     details: Vec<(String, &'s str, Vec<Detail<'s>>)>,
 }
 
-pub(super) fn html(sweep: &Sweep) -> askama::Result<String> {
+pub(super) fn html(sweep: &Sweep, remark: &str, samples: &[Samples]) -> askama::Result<String> {
     let details = sweep.rows().into_iter().map(|(name, cells)| {
         let heading = sweep.configurations.iter().find(|it| it.name == cells[0].1.configuration);
-        let cells = cells.into_iter().map(|(index, cell)| Detail::of(index, cell));
+        let cells =
+            cells.into_iter().map(|(index, cell)| Detail::of(index, cell, samples.get(index)));
         (name, heading.map_or("", |it| &it.about), cells.collect())
     });
     let runs = quantity::counted(sweep.runs as u64, "run");
     let effort = format!("{runs} in {}", quantity::duration(sweep.duration_ms));
-    Page { sweep, effort, map: HeatMap::of(sweep), details: details.collect() }.render()
+    Page { sweep, remark, effort, map: HeatMap::of(sweep), details: details.collect() }.render()
 }

@@ -11,8 +11,10 @@
 //! expectations; this module measures and renders.
 
 mod detail;
+mod figures;
 mod heat_map;
 mod html;
+mod proportion;
 mod samples;
 mod spreadsheet;
 mod text;
@@ -20,13 +22,16 @@ mod text;
 use std::path::Path;
 
 use checker::Verdict;
+use itertools::Itertools as _;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub use self::proportion::Proportion;
 pub use self::samples::Samples;
 use crate::latency::percentiles::Percentiles;
 use crate::report::render::{RenderError, json};
 use crate::run::directory::write_report;
+use crate::text::quantity::percent;
 
 /// The content of `sweep.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -167,10 +172,22 @@ impl Sweep {
 
     /// Writes all reports to `directory`.
     pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
+        self.write_with(directory, "", &[])
+    }
+
+    /// Writes all reports to `directory`, with a `remark` on the configurations. The `samples` of each of
+    /// [`Sweep::cells`] add confidence intervals to its median latencies.
+    pub fn write_with(
+        &self,
+        directory: &Path,
+        remark: &str,
+        samples: &[Samples],
+    ) -> Result<(), RenderError> {
         write_report(&directory.join(Sweep::FILE), &json(self))?;
         write_report(&directory.join("sweep.csv"), &spreadsheet::csv(self))?;
-        write_report(&directory.join("report.md"), self.markdown().as_bytes())?;
-        Ok(write_report(&directory.join("report.html"), html::html(self)?.as_bytes())?)
+        write_report(&directory.join("report.md"), self.markdown(remark, samples).as_bytes())?;
+        let page = html::html(self, remark, samples)?;
+        Ok(write_report(&directory.join("report.html"), page.as_bytes())?)
     }
 
     /// Returns the name of the row of `cell`: its configuration, and its keyspace if that has several.
@@ -181,6 +198,15 @@ impl Sweep {
         } else {
             format!("{}, {}", cell.configuration, cell.keyspace)
         }
+    }
+
+    fn under<'s>(&'s self, fault: &'s Heading) -> impl Iterator<Item = &'s Cell> {
+        self.cells.iter().filter(move |cell| cell.fault == fault.name)
+    }
+
+    /// Returns the sides that have clients in any cell of `fault`.
+    fn sides(&self, fault: &Heading) -> Vec<Side> {
+        self.under(fault).flat_map(|it| &it.clients).map(|it| it.side).sorted().dedup().collect()
     }
 
     /// Returns each row with its cells and their indices.
@@ -198,6 +224,20 @@ impl Sweep {
 }
 
 impl Cell {
+    /// Describes what was answered without a fault, if that was too little to attribute failures to the fault.
+    pub fn failing_baseline(&self) -> Option<String> {
+        self.promises.iter().find(|it| it.name == Promise::BASELINE)?;
+        let shares = self.on(Side::NoFault)?.operations().into_iter().filter(|it| it.1.due > 0);
+        let mut shares =
+            shares.map(|(name, it)| format!("{} of {name}s", percent(it.availability())));
+        Some(format!("{} were answered without any fault", shares.join(" and ")))
+    }
+
+    fn stale_reads(&self) -> Proportion {
+        let reads = self.staleness.as_ref().map_or(0, |it| it.reads);
+        Proportion::new((self.stale_share().unwrap_or(0.0) * reads as f64).round() as u64, reads)
+    }
+
     fn on(&self, side: Side) -> Option<&Clients> {
         self.clients.iter().find(|clients| clients.side == side)
     }
@@ -209,6 +249,9 @@ impl Cell {
 }
 
 impl Promise {
+    /// The name of the unknown entry that a cell has if [its baseline fails](Samples::baseline_fails).
+    pub const BASELINE: &str = "baseline";
+
     /// Whether the promise was broken although theory guarantees it.
     pub fn contradicts_theory(&self) -> bool {
         self.verdict == Verdict::Invalid && self.is_guaranteed()
@@ -239,6 +282,10 @@ impl Clients {
 impl Service {
     /// Returns the share of operations that were answered, or `None` if none was due.
     pub fn availability(&self) -> Option<f64> {
-        (self.due > 0).then(|| self.latency_us.count as f64 / self.due as f64)
+        self.answered().share()
+    }
+
+    fn answered(&self) -> Proportion {
+        Proportion::new(self.latency_us.count, self.due)
     }
 }

@@ -15,11 +15,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use checker::pbs::PartialQuorum;
-use checker::{Distribution, FaultWindow, Function, History};
+use checker::{Distribution, FaultWindow, Function, History, Operation, Outcome};
 
-use super::{Clients, Service, Side, Staleness};
+use super::proportion::Z;
+use super::{Clients, Proportion, Service, Side, Staleness};
 use crate::counterexample::transaction;
-use crate::latency::percentiles::Latencies;
+use crate::latency::percentiles::{Latencies, Percentile};
 use crate::run::measured::{due, latency};
 use crate::run::{load, windows};
 use crate::text::wording;
@@ -48,6 +49,8 @@ struct Operations {
     /// A fraction, because an operation that was never sent is neither read nor write, and counts partly as each.
     due: f64,
     latencies: Vec<u64>,
+    /// The failures that [`may_be_contention`].
+    contended: u64,
 }
 
 /// A time in which operations count.
@@ -86,6 +89,7 @@ impl Samples {
             if side != Side::NoFault || is_in_time {
                 let operations = &mut self.sides.entry(side).or_default()[kind];
                 operations.due += 1.0;
+                operations.contended += u64::from(may_be_contention(operation));
                 operations.latencies.extend(latency(operation).filter(|_| is_in_time));
             }
         }
@@ -123,6 +127,27 @@ impl Samples {
         self.sides.iter().map(clients).collect()
     }
 
+    /// Whether so many reads or writes failed without a fault that failures under one cannot be attributed to it.
+    /// Aborted transactions and the like do not count.
+    pub fn baseline_fails(&self) -> bool {
+        self.sides.get(&Side::NoFault).into_iter().flatten().any(|it| {
+            let answered = it.latencies.len() as u64 + it.contended;
+            Proportion::new(answered, it.due.round() as u64).fails_as_baseline()
+        })
+    }
+
+    /// Returns the 95 % confidence interval of the median latency of reads (`kind` 0) or writes. Its bounds are
+    /// order statistics, so it assumes no distribution.
+    pub(super) fn median_interval_us(&self, side: Side, kind: usize) -> Option<[u64; 2]> {
+        let latencies: Latencies = self.sides.get(&side)?[kind].latencies.iter().copied().collect();
+        let count = latencies.count();
+        if count < Percentile::P50.samples_needed() {
+            return None;
+        }
+        let rank = ((count as f64 - Z * (count as f64).sqrt()) / 2.0) as u64;
+        Some([latencies.microseconds_at(rank)?, latencies.microseconds_at(count + 1 - rank)?])
+    }
+
     /// Returns how far reads were behind, beside what the closed form says for `quorum`.
     pub fn staleness(&self, quorum: Option<PartialQuorum>) -> Option<Staleness> {
         let runs = || self.staleness.iter();
@@ -142,6 +167,13 @@ impl Samples {
     pub fn fell_behind(&self) -> bool {
         load::is_notable(self.late, self.due)
     }
+}
+
+/// Whether a healthy server can refuse `operation` because of other clients: an abort, a held lock, an empty queue.
+fn may_be_contention(operation: &Operation) -> bool {
+    use Function::{Acquire, Cas, Dequeue, Other, Release, Transfer, Txn};
+    matches!(operation.outcome, Outcome::Fail)
+        && matches!(operation.f, Txn | Transfer | Cas | Acquire | Release | Dequeue | Other(_))
 }
 
 fn periods<'f>(history: &History, faults: &'f [FaultWindow]) -> Vec<Period<'f>> {

@@ -3,86 +3,53 @@
 use checker::Verdict;
 use itertools::Itertools as _;
 
-use super::{Cell, Expected, Promise, Service, Side, Sweep};
+use super::detail::property_table;
+use super::{Cell, Expected, Promise, Samples, Side, Sweep};
 use crate::report::markdown::{escape, fenced};
 use crate::text::display_name;
 use crate::text::plain::Style;
-use crate::text::quantity::{self, latency, percent};
-use crate::text::table::Table;
+use crate::text::quantity;
 
 const MARKS: &str = "✓ holds, ~ held in these runs but not guaranteed, ✗ violated, ! violated \
-                     although theory guarantees it, ? unknown.";
+                     although theory guarantees it, ? unknown. ± is the 95% margin of error, in points.";
 
 impl Sweep {
     /// Formats the verdicts and the conclusions for a terminal.
     pub fn text(&self, style: Style) -> String {
-        let tables = self.faults.iter().map(|fault| {
-            let cells = self.cells.iter().filter(|cell| cell.fault == fault.name);
-            let row = |cell: &Cell| {
-                let sides = cell
-                    .clients
-                    .iter()
-                    .filter(|it| it.side != Side::NoFault || cell.clients.len() == 1)
-                    .map(|it| {
-                        let [reads, writes] =
-                            it.operations().map(|it| percent(it.1.availability()));
-                        format!("{} {reads:>6} {writes:>6}", it.side.name())
-                    });
-                vec![self.row_name(cell), cell.marks(), sides.collect::<Vec<_>>().join("   ")]
-            };
-            let head =
-                [display_name::sweep_fault(&fault.name), "properties", "reads and writes answered"];
-            Table::new(&head, &[], cells.map(row).collect()).text()
-        });
-        let notes = [self.legend(), self.recommendation()].into_iter().chain(self.notes());
+        let faults = self.faults.iter().filter(|fault| self.under(fault).next().is_some());
+        let tables = faults
+            .flat_map(|it| [self.verdict_table(it).text(), self.availability_table(it).text()]);
+        let notes = [MARKS.to_owned(), self.recommendation()].into_iter().chain(self.notes());
         tables.chain(notes.map(|note| style.wrap("", &note))).join("\n")
     }
 
-    pub(super) fn markdown(&self) -> String {
-        let sentences = [self.recommendation()].into_iter().chain(self.notes());
+    pub(super) fn markdown(&self, remark: &str, samples: &[Samples]) -> String {
+        let sentences = [self.recommendation(), remark.to_owned()].into_iter().chain(self.notes());
         let mut parts = vec![format!("# {}", self.title())];
-        parts.extend(sentences.chain([self.legend()]).map(|it| escape(&it)));
-        parts.push(fenced(&self.repeat));
+        parts.extend(sentences.map(|it| escape(&it)));
+        parts.extend([escape(MARKS), fenced(&self.repeat)]);
         for fault in &self.faults {
-            let cells = || self.cells.iter().filter(|cell| cell.fault == fault.name);
-            let names = [
-                "configuration",
-                "properties",
-                "expected",
-                "stale during the fault (closed form)",
-                "clients",
-            ];
-            let numbers = ["reads", "p50", "p99", "writes", "p50", "p99"];
-            let table =
-                Table::new(&names, &numbers, cells().flat_map(|it| self.lines(it)).collect());
-            let link =
-                |it: &Cell| format!("[{}]({}/report.md)", escape(&self.row_name(it)), it.worst_run);
-            parts.push(format!(
-                "## {}\n\n{}",
-                escape(display_name::sweep_fault(&fault.name)),
-                escape(&fault.about)
-            ));
-            let links = cells().map(link).join(", ");
-            parts.push(format!("{}\nWorst runs: {links}", table.markdown()));
+            parts.extend([
+                format!("## {}", escape(display_name::sweep_fault(&fault.name))),
+                escape(&fault.about),
+                self.verdict_table(fault).markdown(),
+                self.availability_table(fault).markdown(),
+            ]);
         }
-        parts.join("\n\n") + "\n"
+        parts.push("## Details".to_owned());
+        for (index, cell) in self.cells.iter().enumerate() {
+            parts.extend([
+                format!("### {}", escape(&self.cell_name(cell))),
+                property_table(cell).markdown(),
+                cell.client_table(samples.get(index)).markdown(),
+                format!("{} [Worst run]({}/report.md)", cell.describe_staleness(), cell.worst_run),
+            ]);
+        }
+        parts.iter().map(|part| part.trim_end()).filter(|part| !part.is_empty()).join("\n\n") + "\n"
     }
 
-    /// Returns a line for each side of a cell. Only the first has what all have in common.
-    fn lines(&self, cell: &Cell) -> Vec<Vec<String>> {
-        let expected = cell.promises.iter().filter_map(|promise| {
-            Some(format!("{} {}", promise.short_name(), promise.expected.as_ref()?.name()))
-        });
-        let closed_form = cell.staleness.as_ref().and_then(|it| it.closed_form.first().copied());
-        let stale = format!("{} ({})", percent(cell.stale_share()), percent(closed_form));
-        let mut common =
-            [self.row_name(cell), cell.marks(), expected.collect::<Vec<_>>().join(", "), stale];
-        let lines = cell.clients.iter().map(|it| {
-            let side = [it.side.name().to_owned()];
-            [&std::mem::take(&mut common)[..], &side, &it.reads.cells(), &it.writes.cells()]
-                .concat()
-        });
-        lines.collect()
+    fn cell_name(&self, cell: &Cell) -> String {
+        format!("{} under {}", self.row_name(cell), display_name::sweep_fault(&cell.fault))
     }
 
     pub(super) fn title(&self) -> String {
@@ -107,12 +74,14 @@ impl Sweep {
     /// Says how runs and theory agree, and what limits the measurements.
     pub(super) fn notes(&self) -> Vec<String> {
         let surprises = [
-            self.listed("Violated although theory guarantees it", Promise::contradicts_theory),
-            self.listed(
-                "Violation expected but not found, which may take more seeds",
-                Promise::lacks_violation,
-            ),
-            self.listed("Undecided", |promise| promise.verdict == Verdict::Unknown),
+            self.listed("Violated although theory guarantees it", |_, it| it.contradicts_theory()),
+            self.listed("Violation expected but not found, which may take more seeds", |_, it| {
+                it.lacks_violation()
+            }),
+            self.failing_baselines(),
+            self.listed("Unknown", |cell, it| {
+                it.verdict == Verdict::Unknown && cell.failing_baseline().is_none()
+            }),
         ];
         let mut notes: Vec<String> = surprises.into_iter().flatten().collect();
         let promises = self.cells.iter().flat_map(|cell| &cell.promises);
@@ -153,58 +122,64 @@ impl Sweep {
         notes
     }
 
-    /// Lists the promises that `is_meant` selects, if there are any.
-    fn listed(&self, title: &str, is_meant: fn(&Promise) -> bool) -> Option<String> {
-        let places = self.cells.iter().filter_map(|cell| {
-            let meant = cell.promises.iter().filter(|it| is_meant(it));
-            let names = meant.map(Promise::short_name).join(", ");
-            (!names.is_empty()).then(|| {
-                format!(
-                    "{} under {} ({names})",
-                    self.row_name(cell),
-                    display_name::sweep_fault(&cell.fault)
-                )
-            })
+    /// Lists the cells whose baseline fails, if there are any.
+    fn failing_baselines(&self) -> Option<String> {
+        let describe =
+            |cell: &Cell| Some(format!("{} ({})", self.cell_name(cell), cell.failing_baseline()?));
+        let places = self.cells.iter().filter_map(describe).join("; ");
+        (!places.is_empty()).then(|| {
+            format!(
+                "Unknown, because the baseline already fails: {places}. These figures do not show \
+                 the effect of a fault, but violations still count. Lower the rate, add clients or \
+                 lengthen the warm-up."
+            )
+        })
+    }
+
+    /// Lists the properties that `is_meant` selects, if there are any.
+    fn listed(&self, title: &str, is_meant: fn(&Cell, &Promise) -> bool) -> Option<String> {
+        let mut places = self.cells.iter().filter_map(|cell| {
+            let meant = cell.promises.iter().filter(|it| is_meant(cell, it));
+            let labels = meant.map(Promise::label).join(", ");
+            (!labels.is_empty()).then(|| format!("{} ({labels})", self.cell_name(cell)))
         });
-        let places = places.collect::<Vec<_>>().join("; ");
+        let places = places.join("; ");
         (!places.is_empty()).then(|| format!("{title}: {places}."))
-    }
-
-    /// Spells out the short names of the promises.
-    pub(super) fn abbreviations(&self) -> String {
-        let is_used =
-            |name| self.cells.iter().flat_map(|it| &it.promises).any(|it| it.name == name);
-        let used = SHORT_NAMES.iter().filter(|(name, ..)| is_used(*name));
-        used.map(|(_, short, long)| format!("{short}: {long}.")).join(" ")
-    }
-
-    fn legend(&self) -> String {
-        format!("{} {MARKS}", self.abbreviations())
-    }
-}
-
-/// Checkers, the short names of their promises, and what these mean.
-const SHORT_NAMES: [(&str, &str, &str); 4] = [
-    ("linearizability", "LIN", "linearizable"),
-    ("stale-reads", "NSR", "no stale reads"),
-    ("lost-writes", "NLW", "no lost writes"),
-    ("convergence", "CONV", "replicas converge"),
-];
-
-impl Cell {
-    fn marks(&self) -> String {
-        self.promises.iter().map(Promise::marked).join(" ")
     }
 }
 
 impl Promise {
-    fn short_name(&self) -> &str {
-        SHORT_NAMES.iter().find(|(name, ..)| *name == self.name).map_or(&self.name, |it| it.1)
+    /// Returns the property in words. Some checkers are named after the anomaly that they find.
+    pub(super) fn label(&self) -> &str {
+        match self.name.as_str() {
+            "linearizability" => "linearizable",
+            "stale-reads" => "no stale reads",
+            "lost-writes" => "no lost writes",
+            "false-siblings" => "no false siblings",
+            "crashes" => "no crashes",
+            name => name,
+        }
     }
 
-    /// Returns the short name with the mark of the verdict.
-    pub(super) fn marked(&self) -> String {
-        format!("{}{}", self.look().0, self.short_name())
+    /// Returns the mark with what was observed, which for a violation is the anomaly: `✗ stale reads`.
+    pub(super) fn badge(&self) -> String {
+        let observed = match (self.verdict, self.label()) {
+            (Verdict::Invalid, "linearizable") => "not linearizable",
+            (Verdict::Invalid, label) => label.trim_start_matches("no "),
+            (_, Promise::BASELINE) => "baseline fails",
+            (_, label) => label,
+        };
+        format!("{} {observed}", self.look().0)
+    }
+
+    /// Returns the verdict in a word.
+    pub(super) fn outcome(&self) -> &'static str {
+        match self.verdict {
+            Verdict::Valid => "held",
+            Verdict::Invalid => "violated",
+            Verdict::Unknown if self.name == Promise::BASELINE => "fails",
+            Verdict::Unknown => "unknown",
+        }
     }
 
     /// Returns the mark of the verdict, and its CSS class.
@@ -238,12 +213,5 @@ impl Side {
             Side::Others => "others",
             Side::Affected => "affected",
         }
-    }
-}
-
-impl Service {
-    /// Formats availability, median and 99th percentile.
-    pub(super) fn cells(&self) -> [String; 3] {
-        [percent(self.availability()), latency(self.latency_us.p50), latency(self.latency_us.p99)]
     }
 }
