@@ -7,13 +7,15 @@ use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
+use results::sweep::Heading;
 
 use super::execution::conclude;
 use super::result::Reporter;
 use super::search::SearchOptions;
 use super::{Failure, print_error, say, style, text_file};
 use crate::plan::aliases;
-use crate::trials::matrix::{Cell, EMBEDDED, Matrix, Tally, complaints, grid, run_cells};
+use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
+use crate::trials::sweep::{Cell, Grid, Table, Tally};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
@@ -57,10 +59,10 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
 }
 
 /// Returns the table, and the numbers of the selected cells.
-fn select(arguments: &MatrixArguments) -> Result<(Matrix, Vec<usize>), Failure> {
-    let matrix = read(arguments)?;
-    known(&arguments.row, &matrix.names(|cell| &cell.row), "row")?;
-    let names = matrix.names(|cell| &cell.column);
+fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
+    let matrix = read(arguments).map_err(Failure::usage)?;
+    known(&arguments.row, &names(&matrix.configurations), "row")?;
+    let names = names(&matrix.faults);
     let resolve = |name: &String| {
         let spellings = [name.as_str(), aliases::COLUMNS.stored(name)];
         spellings.into_iter().find(|it| names.contains(it)).unwrap_or(name).to_owned()
@@ -68,7 +70,8 @@ fn select(arguments: &MatrixArguments) -> Result<(Matrix, Vec<usize>), Failure> 
     let columns: Vec<_> = arguments.column.iter().map(resolve).collect();
     known(&columns, &names, "column")?;
     let among = |asked: &[String], name: &String| asked.is_empty() || asked.contains(name);
-    let is_asked = |cell: &Cell| among(&arguments.row, &cell.row) && among(&columns, &cell.column);
+    let is_asked =
+        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(&columns, &cell.fault);
     let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
     Ok((matrix, numbers))
 }
@@ -87,40 +90,43 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let begun = Instant::now();
     let search = arguments.search.start(reporter)?;
     let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
-    for (&number, tally) in &tallies {
-        let cell = &matrix.cells[number];
-        let title = format!("{}, {}", cell.row, aliases::COLUMNS.documented(&cell.column));
+    for tally in tallies.values() {
+        let cell = tally.cell;
         reporter.add(Run {
-            message: complaints(cell, tally).join("\n"),
+            message: complaints(tally).join("\n"),
             duration_ms: tally.took.as_millis() as u64,
             directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
-            ..reporter.case(&name, &title, tally.verdict())
+            ..reporter.case(&name, &cell.title(), tally.agreement())
         });
     }
-    let text = grid(&matrix, &tallies);
+    let text = render(&matrix, &tallies);
     let scope = search.executor.scope();
     reporter.add_table(&name, &text, &scope);
     say(format!("{text}\n{}", scope.text(style())).trim_end())?;
-    let verdict = Verdict::worst(tallies.values().map(Tally::verdict));
+    let verdict = Verdict::worst(tallies.values().map(Tally::agreement));
     let kept = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
         format!("; runs that differ from the prediction are in {}", search.runs.display())
     };
-    let runs: u64 = tallies.values().map(|tally| tally.runs).sum();
+    let runs: u64 = tallies.values().map(Tally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), begun.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
     conclude(verdict, result)
 }
 
-fn read(arguments: &MatrixArguments) -> Result<Matrix, Failure> {
+fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     let Some(file) = &arguments.file else {
-        return Matrix::parse("matrix.yaml", EMBEDDED).map_err(Failure::usage);
+        return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
     };
     let name = file.display().to_string();
-    let text = text_file::read(file).with_context(|| format!("failed to read {name}"));
-    Matrix::parse(&name, &text.map_err(Failure::usage)?).map_err(Failure::usage)
+    let text = text_file::read(file).with_context(|| format!("failed to read {name}"))?;
+    Table::parse(&name, &text)?.compose_predicted()
+}
+
+fn names(headings: &[Heading]) -> Vec<&str> {
+    headings.iter().map(|heading| heading.name.as_str()).collect()
 }
 
 /// Returns an error for the first name in `asked` that is not in `known`.

@@ -1,23 +1,26 @@
 //! `schism sweep`: runs configurations under faults, and writes a page from which to choose one.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use checker::Verdict;
 use clap::Args;
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::Run;
-use results::sweep::{Cell, Promise};
+use results::sweep::{Cell, Promise, Sweep};
 
 use super::execution::{Execution, conclude};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_line, print_error, say, style, text_file};
 use crate::cluster::tier::Tier;
 use crate::plan::aliases::COLUMNS;
+use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
-use crate::trials::sweep::{Axes, Fault, Faults, Runner, Table};
+use crate::trials::sweep::{
+    Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary,
+};
 
 const EXAMPLES: &str = "\
 The page shows for each configuration under each fault: observed and predicted properties,
@@ -26,21 +29,26 @@ availability on each side, latencies and staleness. A run of the bundled store t
 Examples:
   schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault partition
   schism sweep --quorum strict,sloppy                     all R and W under four faults
+  schism sweep suite.yaml --vary r=1,2,3                  any suite that uses \"{{r}}\"
   schism sweep --target etcd --client etcd,etcd-serializable --fault partition
   schism sweep --r 2 --w 2 --print > mine.yaml            a file to edit, and pass to `schism sweep`
 
 Exit codes: 0 the page is written, 1 a property that theory guarantees was violated, 2 a property is
-unknown or the time limit was reached, 254 wrong usage, 255 the harness failed or was interrupted.";
+unknown, a cell fails even without its fault, or the time limit was reached, 254 wrong usage,
+255 the harness failed or was interrupted.";
 
 /// Arguments of `schism sweep`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
 #[command(mut_arg("seeds", |it| it.default_value("3")))]
 pub(crate) struct SweepArguments {
-    /// Table with configurations and faults of your own; if omitted, the options below are combined
+    /// A suite, or a table of configurations and faults; if omitted, the options below are combined
     #[arg(conflicts_with = "Axes")]
     file: Option<PathBuf>,
-    /// Faults, separated by commas [default: the table's, else partition,delay,kill,pause]
+    /// Values for a variable of the suite, such as r=1,2,3; repeat it to run every combination
+    #[arg(long, value_name = "NAME=VALUES", requires = "file", conflicts_with_all = ["Axes", "print"])]
+    vary: Vec<Variation>,
+    /// Faults, separated by commas [default: the file's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     fault: Vec<Fault>,
     /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
@@ -76,7 +84,7 @@ pub(crate) struct SweepArguments {
 pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     if arguments.print {
-        let table = table(arguments).map_err(Failure::usage)?;
+        let table = arguments.axes.table().map_err(Failure::usage)?;
         table.compose(&faults).map_err(Failure::usage)?;
         super::say_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
@@ -89,7 +97,7 @@ fn run_cells(
     faults: &Faults,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let grid = table(arguments).map_err(Failure::usage)?.compose(faults).map_err(Failure::usage)?;
+    let grid = grid(arguments, faults).map_err(Failure::usage)?;
     super::profile::warn_about_measurements();
     let runner = Runner {
         seeds: arguments.execution.seeds_from(arguments.first_seed)?,
@@ -98,36 +106,58 @@ fn run_cells(
         repeat: command_line(),
     };
     print_error(&format!("the runs are in {}", runner.home.display()));
-    let (sweep, ended) = runner.execute(&grid, print_error);
+    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
     let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
+    let verdict = add_cases(reporter, &name, &sweep, &runner.home);
+    if sweep.runs > 0 {
+        let scope = runner.executor.scope();
+        let policies = grid.describe_policies();
+        let text = |style: Style| match policies.as_str() {
+            "" => sweep.text(style),
+            policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
+        };
+        reporter.add_table(&name, &text(Style::PLAIN), &scope);
+        sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
+        let page = runner.home.join("report.html");
+        say(&format!("\n{}\n{}Report  {}", text(style()), scope.text(style()), page.display()))?;
+    }
+    conclude(verdict, ended)
+}
+
+/// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
+pub(super) fn add_cases(
+    reporter: &mut Reporter,
+    name: &str,
+    sweep: &Sweep,
+    home: &Path,
+) -> Verdict {
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), COLUMNS.documented(&cell.fault));
         reporter.add(Run {
-            message: failures(cell).map(explain).join(" "),
-            directory: Some(runner.home.join(&cell.worst_run)),
-            ..reporter.case(&name, &title, verdict(failures(cell)))
+            message: explain(cell),
+            directory: Some(home.join(&cell.worst_run)),
+            ..reporter.case(name, &title, verdict(failures(cell)))
         });
     }
-    if sweep.runs > 0 {
-        let scope = runner.executor.scope();
-        reporter.add_table(&name, &sweep.text(Style::PLAIN), &scope);
-        sweep.write(&runner.home).map_err(Failure::harness)?;
-        let page = runner.home.join("report.html");
-        say(&format!(
-            "\n{}\n{}Report  {}",
-            sweep.text(style()),
-            scope.text(style()),
-            page.display()
-        ))?;
-    }
-    conclude(verdict(sweep.cells.iter().flat_map(failures)), ended)
+    verdict(sweep.cells.iter().flat_map(failures))
 }
 
-fn table(arguments: &SweepArguments) -> Result<Table> {
-    let Some(file) = &arguments.file else { return Table::of(&arguments.axes) };
+fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
+    let Some(file) = &arguments.file else { return arguments.axes.table()?.compose(faults) };
     let name = file.display().to_string();
-    let text = text_file::read(file).with_context(|| format!("failed to read {name}"))?;
-    Ok(Table::parse(&name, &text)?)
+    let text = match Embedded::named(&name) {
+        Some(suite) if !file.is_file() => suite.text.to_owned(),
+        _ => text_file::read(file).with_context(|| format!("failed to read {name}"))?,
+    };
+    // This also refuses a row that was copied and not renamed, which would silently replace the first.
+    let document: serde_yaml::Value =
+        yaml::parse(&text).map_err(|it| SuiteError::syntax(&name, &text, &it))?;
+    let has = |key: &str| document.get(key).is_some();
+    if !has("rows") && (has("suite") || has("cluster")) {
+        return vary(&name, &text, &arguments.vary, faults);
+    }
+    ensure!(arguments.vary.is_empty(), "--vary needs a suite, which {name} is not");
+    Table::parse(&name, &text)?.compose(faults)
 }
 
 /// Returns the properties that fail a cell. Weak configurations are there to violate the others.
@@ -139,10 +169,19 @@ fn verdict<'p>(failures: impl Iterator<Item = &'p Promise>) -> Verdict {
     failures.map(|it| it.verdict).max().unwrap_or(Verdict::Valid)
 }
 
-fn explain(failure: &Promise) -> String {
-    if failure.contradicts_theory() {
-        format!("{} was violated, although theory guarantees it.", failure.name)
-    } else {
-        format!("{} was unknown in every run.", failure.name)
-    }
+/// Says why a cell fails.
+fn explain(cell: &Cell) -> String {
+    let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
+    let properties = cell.promises.iter().filter_map(|property| {
+        let result = match property.verdict {
+            Verdict::Invalid if property.is_guaranteed() => {
+                "violated, although theory guarantees it"
+            }
+            Verdict::Invalid if baseline.is_some() => "violated",
+            Verdict::Unknown if baseline.is_none() => "unknown in every run",
+            _ => return None,
+        };
+        Some(format!("{} was {result}.", property.name))
+    });
+    properties.chain(baseline.clone()).join(" ")
 }

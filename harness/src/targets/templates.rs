@@ -7,6 +7,7 @@ use minijinja::{Environment, UndefinedBehavior, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
+use crate::plan::suite::variables::TEMPLATE_NAMES;
 use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
 use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup};
 
@@ -176,19 +177,13 @@ fn quote(text: &str) -> Result<String, minijinja::Error> {
     shlex::try_quote(text).map(String::from).map_err(refused)
 }
 
-/// The names of all values.
-const KNOWN: &[&str] = &[
-    "ip", "port", "node", "number", "home", "data", "program", "members", "spares", "role",
-    "roles", "clients", "exec",
-];
-
 /// Returns what is wrong in a template, without the name that the engine gives to it.
 fn describe_error(
     Templates { environment, variables }: &Templates,
     text: &str,
     error: &minijinja::Error,
 ) -> String {
-    let known = KNOWN.join(", ");
+    let known = TEMPLATE_NAMES.join(", ");
     let template = environment.template_from_str(text);
     let named = template.map(|it| it.undeclared_variables(false)).unwrap_or_default();
     let mut unknown: Vec<&String> = named

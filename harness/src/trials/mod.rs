@@ -6,7 +6,6 @@ pub(crate) mod compare;
 pub(crate) mod crash_points;
 pub(crate) mod executor;
 pub(crate) mod explore;
-pub(crate) mod matrix;
 mod outcome;
 pub(crate) mod runner;
 pub(crate) mod search;

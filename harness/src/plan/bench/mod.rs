@@ -196,6 +196,7 @@ impl Document {
             explore_workloads: Vec::new(),
             suite: self.suite.clone(),
             about: self.about.clone(),
+            variables: std::collections::BTreeMap::new(),
             found_by: None,
             known_failures: Vec::new(),
             bug: None,

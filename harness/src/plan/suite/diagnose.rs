@@ -59,6 +59,11 @@ impl SuiteError {
         }
     }
 
+    /// Returns the error with `context` before its message.
+    pub(crate) fn with_context(self, context: &str) -> SuiteError {
+        SuiteError { message: format!("{context}: {}", self.message), ..self }
+    }
+
     /// Returns the name of the file, as it was given.
     pub fn file(&self) -> &str {
         &self.file

@@ -27,6 +27,7 @@ mod embedded;
 mod hosts;
 pub(crate) mod known_failures;
 mod locate;
+mod parse;
 mod placement;
 mod rate;
 pub(crate) mod roles;
@@ -34,6 +35,7 @@ pub(crate) mod store_options;
 mod target;
 mod timeouts;
 pub(crate) mod validate;
+pub(crate) mod variables;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,6 +64,7 @@ pub use hosts::{Host, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
+pub(crate) use parse::without_mark;
 pub use placement::Placement;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
@@ -90,6 +93,9 @@ pub struct Suite {
     /// What the suite shows, in a sentence or two.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub about: String,
+    /// Default values for `{{name}}` in the suite's values, which `schism sweep --vary` overrides.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub variables: BTreeMap<String, String>,
     /// The checker that must report a violation, in a suite that is expected to be invalid. `None`:
     /// no checker may report one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -339,24 +345,7 @@ fn half_a_second() -> Duration {
     Duration::from_millis(500)
 }
 
-/// Returns `text` without the byte order mark that some editors put before it.
-pub(crate) fn without_mark(text: &str) -> &str {
-    text.strip_prefix('\u{feff}').unwrap_or(text)
-}
-
 impl Suite {
-    /// Parses and validates `text`. `name` is the file name shown in errors.
-    pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
-        let text = &*super::references::resolve(without_mark(text), yaml::BYTES_MAX);
-        let suite: Suite =
-            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
-        validate(&suite)
-            .and_then(|()| known_failures::validate(&suite))
-            .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
-        super::references::register_names(&suite);
-        Ok(suite)
-    }
-
     /// Returns the suite without its planted bug. If it had one, no checker may report a violation
     /// then.
     #[must_use]

@@ -2,15 +2,14 @@
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
-use indexmap::IndexMap;
 use itertools::{Itertools as _, iproduct};
 use serde_json::{Value, json};
 use store::Policy;
 use store::config::Quorum;
 use workloads::Speaks;
 
+use super::table::{Row, Table};
 use crate::plan::words::named;
-use crate::trials::matrix::Row;
 
 /// How long the bundled store tries to reach a quorum, and how long a client of any server waits.
 const QUORUM_TIMEOUT: &str = "200ms";
@@ -56,15 +55,17 @@ pub(crate) struct Axes {
 }
 
 impl Axes {
-    /// Returns a row for each combination. Of several N, each gets the R and W that it allows.
-    pub(super) fn rows(&self) -> Result<IndexMap<String, Row>> {
+    /// Returns a table with a row for each combination. Of several N, each gets the R and W that it allows.
+    pub(crate) fn table(&self) -> Result<Table> {
         let rows = match &self.target {
             Some(target) => self.of_target(target)?,
             None => self.of_store()?,
         };
-        let row =
-            |(name, row): (String, Value)| Ok((name, serde_yaml::from_str(&row.to_string())?));
-        rows.into_iter().map(row).collect::<Result<_>>().context("failed to combine the settings")
+        let row = |(name, row): (String, Value)| {
+            Ok((name, serde_yaml::from_str::<Row>(&row.to_string())?))
+        };
+        let rows = rows.into_iter().map(row).collect::<Result<_>>();
+        rows.map(Table::of).context("failed to combine the settings")
     }
 
     fn of_store(&self) -> Result<Vec<(String, Value)>> {

@@ -1,18 +1,38 @@
-//! The ready-made columns of a sweep: one fault each, after enough time without it to compare with.
+//! The columns of a sweep. Ready-made ones have one fault each, after enough time without it to compare with.
 
 use std::time::Duration;
 
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+use serde_yaml::with::singleton_map_recursive;
 
 use crate::plan::aliases;
+use crate::plan::fault::FaultSpec;
+use crate::plan::suite::Phases;
 use crate::targets::Capability;
-use crate::trials::matrix::Column;
 
 /// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
 /// that were due during the fault have been sent or shed before clients stop.
 const TIMES_MS: [u64; 3] = [1200, 2500, 300];
 /// These times for other servers, which take longer to accept clients, and may have to elect a leader.
 const TIMES_OF_TARGETS_MS: [u64; 3] = [6000, 6000, 4000];
+
+/// A group of faults with their phases. The keys mean what they do in a suite.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Column {
+    #[serde(default)]
+    pub(super) about: String,
+    pub(super) phases: Phases,
+    #[serde(default)]
+    pub(super) swarm: bool,
+    #[serde(default, with = "singleton_map_recursive")]
+    pub(super) faults: Vec<FaultSpec>,
+    #[serde(skip)]
+    pub(super) ready_made: Option<Fault>,
+}
 
 /// A predefined fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -47,15 +67,24 @@ pub(crate) struct Faults {
     pub(crate) lasting: Option<Duration>,
 }
 
+impl Faults {
+    /// Returns the requested columns, or else those of `defaults`, for targets with these capabilities.
+    pub(super) fn columns(
+        &self,
+        defaults: &[Fault],
+        targets: &[Vec<Capability>],
+    ) -> Result<IndexMap<String, Column>> {
+        ensure!(self.lasting.is_none_or(|it| it.as_millis() > 0), "--lasting must be at least 1ms");
+        let kinds = if self.kinds.is_empty() { defaults } else { &self.kinds };
+        Ok(kinds.iter().map(|fault| fault.column(self.lasting, targets)).collect())
+    }
+}
+
 impl Fault {
     pub(super) const USUAL: [Fault; 4] = [Fault::Cut, Fault::Delay, Fault::Kill, Fault::Pause];
 
     /// Returns name and column for rows whose targets have these capabilities.
-    pub(super) fn column(
-        self,
-        lasting: Option<Duration>,
-        targets: &[Vec<Capability>],
-    ) -> (String, Column) {
+    fn column(self, lasting: Option<Duration>, targets: &[Vec<Capability>]) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
         let times = if targets.iter().all(|it| it.contains(&Capability::Keyspaces)) {
             TIMES_MS
@@ -80,7 +109,10 @@ impl Fault {
             fault.unwrap_or_default()
         );
         let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
-        (aliases::COLUMNS.stored(value.get_name()).to_owned(), column)
+        (
+            aliases::COLUMNS.stored(value.get_name()).to_owned(),
+            Column { ready_made: Some(self), ..column },
+        )
     }
 
     /// Returns the entry of a suite's `faults`, up to its times.

@@ -1,39 +1,44 @@
 //! Runs several configurations under several faults with several seeds, for a page from which to choose one.
 //!
 //! ```text
-//! options or file ─► Table ─compose─► Grid: a suite and expectations for each cell ─run─► Tally ─► Sweep
+//! options or table file ─► Table ─┬─► Grid: a suite for each cell ─► Tally ─┬─► Sweep, with measurements
+//! suite and --vary ───────────────┘                                        └─► matrix of predictions
 //! ```
 //!
 //! All cells are run with one seed before any gets the next. So a machine that changes its speed affects all of them
-//! alike, and a sweep that is interrupted has as many cells as possible.
-//!
-//! Every cell gets one seed before any gets the next, so an interrupted sweep covers as much of the table as
-//! possible. Baseline latency is measured before the first fault, excluding the first third of that time (at
-//! most 2 s), in which clients connect. A run whose fault had no effect never shows that a property holds.
+//! alike, and a sweep that is interrupted has as many cells as possible. [`matrix`] differs only in that order and in
+//! its output.
 
 mod axes;
 mod faults;
+mod grid;
+pub(crate) mod matrix;
+mod prediction;
 mod table;
 mod tally;
 mod theory;
+mod vary;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use checker::History;
-use results::sweep::Sweep;
+use itertools::Itertools as _;
+use results::sweep::{Samples, Sweep};
 
 pub(crate) use self::axes::Axes;
 pub(crate) use self::faults::{Fault, Faults};
+pub(crate) use self::grid::{Cell, Grid};
 pub(crate) use self::table::Table;
-use self::table::{Cell, Grid};
-use self::tally::Tally;
+pub(crate) use self::tally::Tally;
+pub(crate) use self::vary::{Variation, vary};
 use crate::plan::Plan;
 use crate::run::judge::read_history;
 use crate::trials::executor::Executor;
-use crate::trials::{Outcome, Seeds, write_yaml};
+use crate::trials::{Outcome, Seeds};
 
 /// How a sweep is carried out.
 pub(crate) struct Runner {
@@ -46,28 +51,50 @@ pub(crate) struct Runner {
     pub(crate) repeat: String,
 }
 
+/// The results of the runs that ended.
+pub(crate) struct Measurements {
+    pub(crate) sweep: Sweep,
+    /// The samples of each cell of `sweep`.
+    pub(crate) samples: Vec<Samples>,
+}
+
 impl Runner {
     /// Runs all cells, and calls `report` with a line for each run. Returns the results, and whether all runs could be
     /// made: those before a failure or a signal are not lost.
-    pub(crate) fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Sweep, Result<()>) {
-        let (started, begun) = (jiff::Timestamp::now(), Instant::now());
-        let mut tallies: Vec<Tally<'_>> = grid.cells.iter().map(Tally::new).collect();
+    pub(crate) fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
+        let started = jiff::Timestamp::now();
+        let begun = Instant::now();
+        let mut tallies = grid.cells.iter().map(Tally::new).collect_vec();
+        let mut samples = BTreeMap::<(usize, &str), Samples>::new();
         let tasks = itertools::iproduct!(self.seeds.iter(), 0..grid.cells.len());
-        let (mut runs, all) = (0, tasks.size_hint().0);
-        let work = |&(seed, at): &(u64, usize)| self.run(&grid.cells[at], seed);
-        let ended = self.write_suites(grid).and_then(|()| {
+        let all = tasks.size_hint().0;
+        let mut runs = 0;
+        let directories: Result<Vec<_>> =
+            grid.cells.iter().map(|cell| cell.write_suite(&self.home.join("cells"))).collect();
+        let ended = directories.and_then(|directories| {
+            let work =
+                |&(seed, at): &(u64, usize)| self.run(&grid.cells[at], seed, &directories[at]);
             self.executor.for_each(tasks, work, |(seed, at), (outcome, history)| {
                 runs += 1;
-                let Cell { configuration, fault, .. } = &grid.cells[at];
-                let left = begun.elapsed().mul_f64((all - runs) as f64 / runs as f64);
-                let (verdict, left) = (outcome.verdict, minutes(left));
+                let cell = &grid.cells[at];
+                let left = minutes(begun.elapsed().mul_f64((all - runs) as f64 / runs as f64));
                 report(&format!(
-                    "{runs}/{all}  {configuration}, {fault}, seed {seed}: {verdict}{left}"
+                    "{runs}/{all}  {}, seed {seed}: {}{left}",
+                    cell.title(),
+                    outcome.verdict
                 ));
-                tallies[at].add(seed, &self.link(&outcome.directory), &outcome.findings, &history);
+                tallies[at].add(seed, &outcome);
+                for keyspace in
+                    cell.suite.workloads.iter().map(|it| it.workload.keyspace()).unique()
+                {
+                    samples.entry((at, keyspace)).or_default().add(&history, keyspace);
+                }
                 Ok(())
             })
         });
+        let cells = samples
+            .iter()
+            .map(|(&(at, keyspace), it)| tallies[at].summarize(keyspace, it, &self.home));
         let sweep = Sweep {
             format: Sweep::FORMAT,
             repeat: self.repeat.clone(),
@@ -78,37 +105,21 @@ impl Runner {
             missing_runs: all - runs,
             configurations: grid.configurations.clone(),
             faults: grid.faults.clone(),
-            cells: tallies.iter().flat_map(Tally::results).collect(),
+            cells: cells.collect(),
         };
-        (sweep, ended)
-    }
-
-    fn directory(&self, cell: &Cell) -> PathBuf {
-        self.home.join("cells").join(&cell.suite.suite)
-    }
-
-    fn write_suites(&self, grid: &Grid) -> Result<()> {
-        grid.cells
-            .iter()
-            .try_for_each(|it| write_yaml(&it.suite, &self.directory(it).join("suite.yaml")))
+        (Measurements { sweep, samples: samples.into_values().collect() }, ended)
     }
 
     /// Makes one run. Its history is read here, so that reading does not disturb the next run.
-    fn run(&self, cell: &Cell, seed: u64) -> Result<(Outcome, History)> {
+    fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(Outcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
-        let outcome =
-            self.executor.run_plan(&plan, &self.directory(cell).join(seed.to_string()))?;
+        let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;
         let files = results::RunDirectory::open(&outcome.directory)?;
         for node in cell.suite.node_names() {
             // The data of hundreds of clusters would fill the disk. If some stays, that does no harm.
             let _ = fs::remove_dir_all(files.node(&node).join("data"));
         }
         Ok((outcome, read_history(&files.history())?))
-    }
-
-    /// Returns the path of a run relative to the sweep, so that links still work after the directory was moved.
-    fn link(&self, run: &Path) -> String {
-        run.strip_prefix(&self.home).unwrap_or(run).display().to_string()
     }
 }
 

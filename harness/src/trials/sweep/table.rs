@@ -1,22 +1,20 @@
-//! The rows and columns of a sweep, and the suite of each cell.
-//!
-//! The file has the format of `schism matrix`, of which only `rows` is required.
+//! The table file of `schism sweep` and `schism matrix`, whose rows and columns combine into suites.
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
+use checker::Budget;
 use indexmap::IndexMap;
-use results::sweep::{Expected, Heading};
-use serde::de::IgnoredAny;
+use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
+use serde_yaml::with::singleton_map_recursive;
 
-use super::theory;
-use super::{Axes, Fault, Faults};
-use crate::plan::suite::{Mistake, Suite, SuiteError, steps, validate};
-use crate::trials::matrix::{Column, Fate, Matrix, Row, at_its_source, together};
-
-/// The longest part of a directory's name that a row or column gives.
-const SLUG_MAX: usize = 60;
+use super::faults::{Column, Fault, Faults};
+use super::grid::{Cell, Grid, heading};
+use super::prediction::{self, Prediction};
+use crate::plan::suite::{
+    ClusterSpec, Load, Mistake, Step, Suite, SuiteError, Timeouts, steps, validate, without_mark,
+};
 
 /// Configurations and faults, in the order in which the user gave them.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -25,103 +23,116 @@ pub(crate) struct Table {
     rows: IndexMap<String, Row>,
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     columns: IndexMap<String, Column>,
-    /// The keys with predictions, which [`Matrix`] reads.
+    /// A header with `row` and the names of columns, then lines with the name of a row and its predictions.
     #[serde(default, skip_serializing, rename = "table")]
-    predictions: Option<IgnoredAny>,
-    #[serde(default, skip_serializing, rename = "properties", alias = "promises")]
-    promises: Option<IgnoredAny>,
+    predictions: Option<Vec<Vec<Option<String>>>>,
+    /// The checker of each property that predictions name.
+    #[serde(default, skip_serializing, alias = "promises")]
+    properties: BTreeMap<String, String>,
     /// Name and text of the file, if there is one.
     #[serde(skip)]
     source: Option<(String, String)>,
 }
 
-/// The cells of a table, row by row.
-pub(crate) struct Grid {
-    pub(super) configurations: Vec<Heading>,
-    pub(super) faults: Vec<Heading>,
-    pub(super) cells: Vec<Cell>,
-}
-
-/// One configuration under one fault.
-pub(super) struct Cell {
-    pub(super) configuration: String,
-    pub(super) fault: String,
-    pub(super) suite: Suite,
-    /// `None` for a column of the user, of which theory knows nothing.
-    ready_made: Option<Fault>,
-    /// The predictions of the file, by checker.
-    predicted: BTreeMap<String, Expected>,
+/// A configuration, and the workloads of its clients. The keys mean what they do in a suite.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Row {
+    #[serde(default)]
+    about: String,
+    cluster: ClusterSpec,
+    #[serde(with = "singleton_map_recursive")]
+    workloads: Vec<Load>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    timeouts: Option<Timeouts>,
 }
 
 impl Table {
-    /// Returns the table with every combination of the settings.
-    pub(crate) fn of(axes: &Axes) -> Result<Table> {
-        Ok(Table { rows: axes.rows()?, ..Table::default() })
+    pub(super) fn of(rows: IndexMap<String, Row>) -> Table {
+        Table { rows, ..Table::default() }
     }
 
     /// Parses `text`. `name` is the file name shown in errors.
     pub(crate) fn parse(name: &str, text: &str) -> Result<Table, SuiteError> {
-        let syntax = |error| SuiteError::syntax(name, text, &error);
-        // This refuses a row that was copied and not renamed, which would silently replace the first.
-        yaml::parse::<serde_yaml::Value>(text).map_err(syntax)?;
-        let table: Table = yaml::parse(text).map_err(syntax)?;
+        let text = without_mark(text);
+        let table: Table = yaml::parse(text).map_err(|it| SuiteError::syntax(name, text, &it))?;
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }
 
-    /// Combines each row with each of the table's own columns and of `faults`, and validates the suites.
+    /// Returns a cell for each row under each of the table's own columns and of `faults`.
     pub(crate) fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
             return Err(self.located(Mistake::at(steps!["rows"], "names no configuration")));
         }
-        ensure!(
-            faults.lasting.is_none_or(|it| it.as_millis() > 0),
-            "--lasting must be at least 1ms"
-        );
-        let has_predictions = self.predictions.is_some() || self.promises.is_some();
-        let matrix = self.source.as_ref().filter(|_| has_predictions);
-        let matrix = matrix.map(|(name, text)| Matrix::parse(name, text)).transpose()?;
-        let columns = self.all_columns(faults);
-        let mut cells = Vec::new();
-        for (configuration, row) in &self.rows {
-            for (fault, (column, ready_made)) in &columns {
-                // The number tells names apart that differ only in what a directory's name cannot have.
-                let name = format!("{}-{}", cells.len() + 1, slug(configuration));
-                let suite = together((&name, row), (&slug(fault), column));
-                validate(&suite)
-                    .map_err(|it| self.located(at_its_source(it, configuration, fault)))?;
-                let predicted = predicted(matrix.as_ref(), configuration, fault);
-                let (configuration, fault) = (configuration.clone(), fault.clone());
-                cells.push(Cell {
-                    configuration,
-                    fault,
-                    suite,
-                    ready_made: *ready_made,
-                    predicted,
-                });
-            }
+        let has_predictions = self.predictions.is_some() || !self.properties.is_empty();
+        let predicted = if has_predictions { self.compose_predicted()?.cells } else { Vec::new() };
+        let columns = self.all_columns(faults)?;
+        let mut grid = Grid::default();
+        for (row, column) in self.rows.iter().cartesian_product(&columns) {
+            let name = grid.next_name(row.0, column.0);
+            let cell = add_cell(&mut grid, name, row, column).map_err(|it| self.located(it))?;
+            let same =
+                predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
+            cell.predictions = same.map(|it| it.predictions.clone()).unwrap_or_default();
         }
-        let heading = |name: &str, about: &str| Heading { name: name.into(), about: about.into() };
-        Ok(Grid {
-            configurations: self.rows.iter().map(|(name, it)| heading(name, &it.about)).collect(),
-            faults: columns.iter().map(|(name, (it, _))| heading(name, &it.about)).collect(),
-            cells,
-        })
+        Ok(grid)
     }
 
-    fn all_columns(&self, faults: &Faults) -> IndexMap<String, (Column, Option<Fault>)> {
-        let own = self.columns.iter().map(|(name, column)| (name.clone(), (column.clone(), None)));
-        let mut columns: IndexMap<_, _> = own.collect();
-        let has_none = columns.is_empty() && faults.kinds.is_empty();
+    /// Returns the cells that the key `table` lists, in its order.
+    pub(crate) fn compose_predicted(&self) -> Result<Grid> {
+        self.predicted_cells().map_err(|it| self.located(it))
+    }
+
+    fn predicted_cells(&self) -> Result<Grid, Mistake> {
+        let lines = self.predictions.as_deref().unwrap_or_default();
+        let Some(head) = lines.first().filter(|head| head.len() > 1) else {
+            let message = "must begin with a header that names at least one column";
+            return Err(Mistake::at(steps!["table"], message));
+        };
+        let mut grid = Grid::default();
+        for (number, line) in lines.iter().enumerate().skip(1) {
+            if line.len() != head.len() {
+                let message =
+                    format!("has {} cells, but the header has {}", line.len(), head.len());
+                return Err(Mistake::at(steps!["table", number], message));
+            }
+            let row = named(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
+            for (place, text) in line.iter().enumerate().skip(1) {
+                let column = named(&self.columns, "columns", head[place].as_deref(), [0, place])?;
+                let mistake =
+                    |message: String| Mistake::at(steps!["table", number, place], message);
+                let name = format!("{}-{}", row.0, column.0);
+                if grid.cells.iter().any(|cell| cell.suite.suite == name) {
+                    return Err(mistake(format!("`{name}` appears twice")));
+                }
+                let cell = add_cell(&mut grid, name, row, column)?;
+                cell.predictions =
+                    self.parse_cell(text.as_deref(), &cell.suite).map_err(mistake)?;
+                let violated = cell.predictions.iter().find(|it| !it.holds());
+                cell.suite.found_by = violated.and_then(|it| it.checkers.first().cloned());
+            }
+        }
+        Ok(grid)
+    }
+
+    fn parse_cell(&self, text: Option<&str>, suite: &Suite) -> Result<Vec<Prediction>, String> {
+        let checkers = crate::plan::promises(suite, &Budget::default());
+        let names = checkers.iter().map(|it| it.name().to_owned()).sorted().dedup().collect_vec();
+        prediction::parse(text.unwrap_or_default(), &self.properties, &names)
+    }
+
+    fn all_columns(&self, faults: &Faults) -> Result<IndexMap<String, Column>> {
         // A mistake in a target is reported when its suite is validated.
         let target =
             |row: &Row| crate::targets::registry::resolve(row.cluster.target.as_ref()).ok();
-        let targets: Vec<_> =
-            self.rows.values().filter_map(target).map(|it| it.capabilities()).collect();
-        for &fault in if has_none { &Fault::USUAL[..] } else { &faults.kinds } {
-            let (name, column) = fault.column(faults.lasting, &targets);
-            columns.entry(name).or_insert((column, Some(fault)));
+        let targets =
+            self.rows.values().filter_map(target).map(|it| it.capabilities()).collect_vec();
+        let defaults: &[Fault] = if self.columns.is_empty() { &Fault::USUAL } else { &[] };
+        let mut columns = self.columns.clone();
+        for (name, column) in faults.columns(defaults, &targets)? {
+            columns.entry(name).or_insert(column);
         }
-        columns
+        Ok(columns)
     }
 
     fn located(&self, mistake: Mistake) -> anyhow::Error {
@@ -132,37 +143,65 @@ impl Table {
     }
 }
 
-impl Cell {
-    /// Returns what is expected of `checker` in `keyspace`.
-    pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
-        let theory = || theory::expected(&self.suite, keyspace, self.ready_made?, checker);
-        self.predicted.get(checker).cloned().or_else(theory)
-    }
+/// Looks up `name`, which is at this line and column of the predictions.
+fn named<'t, T>(
+    all: &'t IndexMap<String, T>,
+    kind: &str,
+    name: Option<&str>,
+    [line, column]: [usize; 2],
+) -> Result<(&'t String, &'t T), Mistake> {
+    let name = name.unwrap_or("~");
+    all.get_key_value(name).ok_or_else(|| {
+        Mistake::at(steps!["table", line, column], format!("`{name}` is not among the {kind}"))
+            .help(format!("there are: {}", all.keys().sorted().join(", ")))
+    })
 }
 
-fn predicted(matrix: Option<&Matrix>, row: &str, column: &str) -> BTreeMap<String, Expected> {
-    let cells = matrix.into_iter().flat_map(|matrix| &matrix.cells);
-    let cell = cells.filter(|cell| cell.row == row && cell.column == column);
-    let predictions = cell.flat_map(|cell| &cell.predictions).flat_map(|prediction| {
-        let expected = match prediction.fate {
-            Fate::Holds => Expected::Holds,
-            Fate::Breaks => Expected::Breaks(prediction.why.clone()),
-        };
-        prediction.checkers.iter().map(move |checker| (checker.clone(), expected.clone()))
-    });
-    predictions.collect()
-}
-
-/// Returns what a directory's name and a link can have of `name`: `n3-r2-w2-strict`.
-fn slug(name: &str) -> String {
-    let letters = name.chars().map(|it| if it == ' ' { '-' } else { it.to_ascii_lowercase() });
-    letters.filter(|it| it.is_ascii_alphanumeric() || *it == '-').take(SLUG_MAX).collect()
+/// Adds the suite `name` to `grid`. A mistake in it gets the path of the row or column where it was written.
+fn add_cell<'g>(
+    grid: &'g mut Grid,
+    name: String,
+    (configuration, row): (&String, &Row),
+    (fault, column): (&String, &Column),
+) -> Result<&'g mut Cell, Mistake> {
+    let suite = Suite {
+        pcap: false,
+        record: None,
+        explore_workloads: Vec::new(),
+        suite: name,
+        about: format!("{} {}", row.about, column.about),
+        variables: BTreeMap::new(),
+        found_by: None,
+        known_failures: Vec::new(),
+        bug: None,
+        cluster: row.cluster.clone(),
+        workloads: row.workloads.clone(),
+        phases: column.phases.clone(),
+        timeouts: row.timeouts.unwrap_or_default(),
+        must_recover: false,
+        accept_first_start_failures: false,
+        expect_recovery: None,
+        swarm: column.swarm,
+        faults: column.faults.clone(),
+    };
+    validate(&suite).map_err(|mistake| match mistake.path.first() {
+        Some(Step::Key(key)) if ["cluster", "workloads", "timeouts"].contains(&key.as_str()) => {
+            mistake.below(configuration).below("rows")
+        }
+        _ => mistake.below(fault).below("columns"),
+    })?;
+    let cell =
+        grid.push(&heading(configuration, &row.about), &heading(fault, &column.about), suite);
+    cell.ready_made = column.ready_made;
+    Ok(cell)
 }
 
 #[cfg(test)]
 pub(super) mod tests {
     use clap::{Parser, ValueEnum as _};
+    use results::sweep::Expected;
 
+    use super::super::{Axes, matrix};
     use super::*;
 
     /// Returns the grid that these options give with `kinds` of faults.
@@ -173,7 +212,7 @@ pub(super) mod tests {
             axes: Axes,
         }
         let line = Line::try_parse_from(["sweep"].into_iter().chain(options.split_whitespace()))?;
-        Table::of(&line.axes)?.compose(&Faults { kinds: kinds.to_vec(), lasting: None })
+        line.axes.table()?.compose(&Faults { kinds: kinds.to_vec(), lasting: None })
     }
 
     #[test]
@@ -207,7 +246,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_table_of_the_matrix_brings_its_predictions() {
-        let table = Table::parse("matrix.yaml", crate::trials::matrix::EMBEDDED).unwrap();
+        let table = Table::parse("matrix.yaml", matrix::EMBEDDED).unwrap();
         let cells = table.compose(&Faults { kinds: Vec::new(), lasting: None }).unwrap().cells;
         let cell = cells.iter().find(|it| it.configuration == "weak" && it.fault == "cut").unwrap();
         let expected = |checker| cell.expected("register", checker);

@@ -1,128 +1,195 @@
-//! Combines the runs of a cell into a verdict on each promise of each keyspace.
+//! Combines the runs of a cell into a verdict on each property.
+//!
+//! One violation decides. Otherwise a property holds if some run was conclusive: its faults took effect, and it had
+//! the evidence that a valid run needs.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use checker::{Finding, History, Verdict};
+use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 use results::sweep::{self, Expected, Promise, Samples};
 
-use super::table::Cell;
+use super::grid::Cell;
 use super::theory;
+use crate::trials::Outcome;
 
-/// The checker that says whether a keyspace had operations to judge, which is no promise of the store.
-const ACTIVITY: &str = "activity";
+/// The checkers that say whether a keyspace was tested, which is no property of the database.
+const PRECONDITIONS: [&str; 2] = ["activity", "evidence"];
 /// The checker of nodes that ended by themselves, which no configuration may do.
 const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
-pub(super) struct Tally<'c> {
-    cell: &'c Cell,
+pub(crate) struct Tally<'c> {
+    pub(crate) cell: &'c Cell,
+    pub(crate) took: Duration,
     /// The runs by seed.
-    runs: BTreeMap<u64, Run>,
-    samples: BTreeMap<&'c str, Samples>,
+    pub(super) runs: BTreeMap<u64, Run>,
 }
 
-struct Run {
-    link: String,
+pub(super) struct Run {
+    directory: PathBuf,
     findings: Vec<Finding>,
 }
 
 impl<'c> Tally<'c> {
     pub(super) fn new(cell: &'c Cell) -> Tally<'c> {
-        Tally { cell, runs: BTreeMap::new(), samples: BTreeMap::new() }
+        Tally { cell, took: Duration::ZERO, runs: BTreeMap::new() }
     }
 
-    pub(super) fn add(&mut self, seed: u64, link: &str, findings: &[Finding], history: &History) {
-        for keyspace in self.cell.suite.workloads.iter().map(|load| load.workload.keyspace()) {
-            self.samples.entry(keyspace).or_default().add(history, keyspace);
+    pub(super) fn add(&mut self, seed: u64, outcome: &Outcome) {
+        self.took += outcome.took;
+        let run = Run { directory: outcome.directory.clone(), findings: outcome.findings.clone() };
+        self.runs.insert(seed, run);
+    }
+
+    pub(crate) fn run_count(&self) -> u64 {
+        self.runs.len() as u64
+    }
+
+    /// Returns the verdict of `checkers` on one keyspace, or on all.
+    pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
+        let verdicts = self.runs.values().map(|run| run.verdict(keyspace, checkers));
+        Verdict::worst(verdicts.filter(|verdict| *verdict != Verdict::Unknown))
+    }
+
+    /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
+    pub(super) fn summarize(&self, keyspace: &str, samples: &Samples, home: &Path) -> sweep::Cell {
+        let link = |run: &Run| {
+            run.directory.strip_prefix(home).unwrap_or(&run.directory).display().to_string()
+        };
+        let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
+        let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
+        let checkers = findings.filter(|it| is_property(it)).map(|it| &it.checker).unique();
+        let mut promises = checkers.map(|checker| self.property(keyspace, checker)).collect_vec();
+        if samples.baseline_fails() {
+            mark_failing_baseline(&mut promises);
         }
-        self.runs.insert(seed, Run { link: link.to_owned(), findings: findings.to_vec() });
+        sweep::Cell {
+            configuration: self.cell.configuration.clone(),
+            fault: self.cell.fault.clone(),
+            keyspace: keyspace.to_owned(),
+            runs: self.runs.values().map(link).collect(),
+            worst_run: link(worst.expect("samples come from runs")),
+            promises,
+            clients: samples.clients(),
+            staleness: samples.staleness(theory::quorum(&self.cell.suite, keyspace)),
+            fell_behind: samples.fell_behind(),
+        }
     }
 
-    /// Returns the results of each keyspace; none without a run.
-    pub(super) fn results(&self) -> impl Iterator<Item = sweep::Cell> {
-        self.samples.iter().map(|(&keyspace, samples)| {
-            let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
-            let findings = self.runs.values().flat_map(|run| run.about(keyspace));
-            let promises = findings.filter(|it| is_promise(it)).map(|it| &it.checker).unique();
-            sweep::Cell {
-                configuration: self.cell.configuration.clone(),
-                fault: self.cell.fault.clone(),
-                keyspace: keyspace.to_owned(),
-                runs: self.runs.values().map(|run| run.link.clone()).collect(),
-                worst_run: worst.expect("samples come from runs").link.clone(),
-                promises: promises.map(|checker| self.promise(keyspace, checker)).collect(),
-                clients: samples.clients(),
-                staleness: samples.staleness(theory::quorum(&self.cell.suite, keyspace)),
-                fell_behind: samples.fell_behind(),
-            }
-        })
-    }
-
-    fn promise(&self, keyspace: &str, checker: &str) -> Promise {
-        let verdicts = || self.runs.values().map(|run| run.verdict(keyspace, checker));
-        let conclusive = verdicts().filter(|verdict| *verdict != Verdict::Unknown);
+    fn property(&self, keyspace: &str, checker: &str) -> Promise {
+        let checkers = [checker.to_owned()];
+        let verdicts = self.runs.values().map(|run| run.verdict(Some(keyspace), &checkers));
         let crash = (checker == CRASHES).then_some(Expected::Holds);
         Promise {
             name: checker.to_owned(),
-            verdict: Verdict::worst(conclusive),
-            broken_runs: verdicts().filter(|verdict| *verdict == Verdict::Invalid).count(),
+            verdict: self.verdict(Some(keyspace), &checkers),
+            broken_runs: verdicts.filter(|verdict| *verdict == Verdict::Invalid).count(),
             expected: self.cell.expected(keyspace, checker).or(crash),
         }
     }
 }
 
-/// Whether a finding is shown as a promise. Those about the whole run are shown only if they are violations.
-fn is_promise(finding: &Finding) -> bool {
-    finding.verdict == Verdict::Invalid || finding.keyspace.is_some() && finding.checker != ACTIVITY
+/// Makes every property unknown that was not violated, and adds the baseline as the reason.
+fn mark_failing_baseline(properties: &mut Vec<Promise>) {
+    for property in &mut *properties {
+        property.verdict = property.verdict.max(Verdict::Unknown);
+    }
+    let name = Promise::BASELINE.to_owned();
+    properties.push(Promise { name, verdict: Verdict::Unknown, broken_runs: 0, expected: None });
+}
+
+/// Whether a finding is shown as a property. Those about the whole run are shown only if they are violations.
+fn is_property(finding: &Finding) -> bool {
+    finding.verdict == Verdict::Invalid
+        || finding.keyspace.is_some() && !PRECONDITIONS.contains(&finding.checker.as_str())
 }
 
 impl Run {
-    /// Returns the findings about `keyspace` and about the whole run.
-    fn about(&self, keyspace: &str) -> impl Iterator<Item = &Finding> {
-        self.findings.iter().filter(move |it| it.keyspace.as_ref().is_none_or(|of| of == keyspace))
+    /// Returns the findings about the whole run, and about one keyspace or all.
+    fn about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
+        let findings = self.findings.iter();
+        findings.filter(move |it| {
+            keyspace.zip(it.keyspace.as_deref()).is_none_or(|(one, other)| one == other)
+        })
     }
 
-    /// Returns the verdict of `checker`. A run shows no promise kept if its faults had no effect, or the like.
-    fn verdict(&self, keyspace: &str, checker: &str) -> Verdict {
-        let findings = self.about(keyspace).filter(|it| it.checker == checker || !is_promise(it));
+    /// Returns the verdict of `checkers`, which is unknown at best if the run was inconclusive.
+    pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
+        let findings =
+            self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it));
         Verdict::worst(findings.map(|finding| finding.verdict))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.about(keyspace).map(|finding| finding.verdict));
-        (verdict, self.about(keyspace).map(|finding| finding.anomalies.len()).sum())
+        let verdict = Verdict::worst(self.about(Some(keyspace)).map(|finding| finding.verdict));
+        (verdict, self.about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use Verdict::{Invalid, Unknown, Valid};
+    use checker::History;
 
     use super::super::table::tests::grid;
     use super::*;
 
-    /// Returns the result of runs with these verdicts on linearizability, faults and crashes.
-    fn result(runs: &[[Verdict; 3]]) -> sweep::Cell {
+    /// Returns the outcome of a run of four seconds with these verdicts.
+    pub(in crate::trials::sweep) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
+        let finding = |&(checker, verdict): &(&str, Verdict)| Finding {
+            checker: checker.to_owned(),
+            keyspace: (!["faults", CRASHES].contains(&checker)).then(|| "register".to_owned()),
+            verdict,
+            summary: String::new(),
+            anomalies: Vec::new(),
+            levels: Vec::new(),
+        };
+        Outcome {
+            verdict: Verdict::worst(verdicts.iter().map(|it| it.1)),
+            findings: verdicts.iter().map(finding).collect(),
+            operations: 1,
+            known: None,
+            took: Duration::from_secs(4),
+            directory: PathBuf::new(),
+        }
+    }
+
+    fn summarize(checkers: [&str; 3], runs: &[[Verdict; 3]], samples: &Samples) -> sweep::Cell {
         let cell = grid("--r 2 --w 2", &[]).unwrap().cells.remove(0);
         let mut tally = Tally::new(&cell);
-        let checkers = [("linearizability", Some("register")), ("faults", None), (CRASHES, None)];
-        for (seed, verdicts) in (1..).zip(runs) {
-            let findings = checkers.iter().zip(verdicts).map(|(&(checker, keyspace), &verdict)| {
-                let (checker, keyspace) = (checker.to_owned(), keyspace.map(str::to_owned));
-                Finding {
-                    checker,
-                    keyspace,
-                    verdict,
-                    summary: String::new(),
-                    anomalies: Vec::new(),
-                    levels: Vec::new(),
-                }
-            });
-            let history = History::from_events([]).unwrap();
-            tally.add(seed, &seed.to_string(), &findings.collect_vec(), &history);
+        for (seed, verdicts) in (1_u64..).zip(runs) {
+            let outcome = outcome(&checkers.into_iter().zip(*verdicts).collect_vec());
+            tally.add(seed, &Outcome { directory: format!("home/{seed}").into(), ..outcome });
         }
-        tally.results().next().unwrap()
+        tally.summarize("register", samples, Path::new("home"))
+    }
+
+    /// Returns the result of runs with these verdicts on linearizability, faults and crashes.
+    fn result(runs: &[[Verdict; 3]]) -> sweep::Cell {
+        summarize(["linearizability", "faults", CRASHES], runs, &Samples::default())
+    }
+
+    #[test]
+    fn a_failing_baseline_makes_a_cell_unknown_and_hides_no_violation() {
+        let mut events = (0..60).zip(["invoke", "fail"].iter().cycle()).map(|(time, kind)| {
+            serde_json::json!({ "time": time, "process": 0, "type": kind, "f": "read", "key": "register:1" })
+        });
+        let mut samples = Samples::default();
+        samples.add(&History::parse(events.join("\n").as_bytes()).unwrap(), "register");
+        let cell = summarize(
+            ["linearizability", "lost-writes", "evidence"],
+            &[[Invalid, Valid, Valid]],
+            &samples,
+        );
+        let verdicts = cell.promises.iter().map(|it| (it.name.as_str(), it.verdict)).collect_vec();
+        assert_eq!(
+            verdicts,
+            [("linearizability", Invalid), ("lost-writes", Unknown), ("baseline", Unknown)]
+        );
+        assert_eq!(cell.failing_baseline().unwrap(), "0% of reads were answered without any fault");
     }
 
     #[test]

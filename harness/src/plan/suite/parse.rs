@@ -1,0 +1,32 @@
+//! Turns the text of a suite into a valid [`Suite`], with its secrets and variables filled in.
+
+use super::variables::{self, Values};
+use super::{Suite, SuiteError, known_failures, validate};
+use crate::plan::references;
+
+/// Returns `text` without the byte order mark that some editors put before it.
+pub(crate) fn without_mark(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
+}
+
+impl Suite {
+    /// Parses and validates `text`. `name` is the file name shown in errors. Variables are replaced by their
+    /// defaults, so the result has none.
+    pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
+        Suite::parse_with(name, text, &Values::new())
+    }
+
+    /// Parses and validates `text`, with `values` in place of the defaults of its variables.
+    pub(crate) fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
+        let text = references::resolve(without_mark(text), yaml::BYTES_MAX);
+        let text = &*variables::expand(name, &text, values)?;
+        let mut suite: Suite =
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+        suite.variables.clear();
+        validate(&suite)
+            .and_then(|()| known_failures::validate(&suite))
+            .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        references::register_names(&suite);
+        Ok(suite)
+    }
+}

@@ -1,0 +1,117 @@
+//! The cells of a sweep or a matrix: a suite for each configuration under each fault, and what is expected of it.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use itertools::Itertools as _;
+use results::sweep::{Expected, Heading};
+use store::Policy;
+
+use super::prediction::Prediction;
+use super::{Fault, theory};
+use crate::plan::aliases::COLUMNS;
+use crate::plan::suite::Suite;
+use crate::targets::Capability;
+use crate::trials::write_yaml;
+
+/// The longest part of a directory's name that a row or column gives.
+const SLUG_MAX: usize = 60;
+
+/// Cells row by row, with their headings.
+#[derive(Debug, Default)]
+pub(crate) struct Grid {
+    pub(crate) configurations: Vec<Heading>,
+    pub(crate) faults: Vec<Heading>,
+    pub(crate) cells: Vec<Cell>,
+}
+
+/// One configuration under one fault.
+#[derive(Debug)]
+pub(crate) struct Cell {
+    pub(crate) configuration: String,
+    pub(crate) fault: String,
+    pub(crate) suite: Suite,
+    /// `None` for the user's own faults, to which the rules of [`theory`] do not apply.
+    pub(super) ready_made: Option<Fault>,
+    /// The predictions of a table file.
+    pub(crate) predictions: Vec<Prediction>,
+}
+
+impl Grid {
+    /// Appends a cell without expectations, and its headings if they are new.
+    pub(super) fn push(&mut self, row: &Heading, column: &Heading, suite: Suite) -> &mut Cell {
+        for (headings, heading) in [(&mut self.configurations, row), (&mut self.faults, column)] {
+            if headings.iter().all(|it| it.name != heading.name) {
+                headings.push(heading.clone());
+            }
+        }
+        self.cells.push(Cell {
+            configuration: row.name.clone(),
+            fault: column.name.clone(),
+            suite,
+            ready_made: None,
+            predictions: Vec::new(),
+        });
+        self.cells.last_mut().expect("a cell was just added")
+    }
+
+    /// Returns a name for the next cell's suite and directory. Its number keeps equal slugs apart.
+    pub(super) fn next_name(&self, row: &str, column: &str) -> String {
+        format!("{}-{}-{}", self.cells.len() + 1, slug(row), slug(column))
+    }
+
+    /// Names the policies of the bundled store that the cells measure. Empty for other targets.
+    pub(crate) fn describe_policies(&self) -> String {
+        let suites = self.cells.iter().map(|cell| &cell.suite);
+        let suites = suites.filter(|it| it.cluster.supports(Capability::Keyspaces));
+        let keyspaces = suites.flat_map(|suite| {
+            suite
+                .workloads
+                .iter()
+                .filter_map(|it| suite.cluster.keyspaces.get(it.workload.keyspace()))
+        });
+        let policies = keyspaces.map(|keyspace| match keyspace.policy {
+            Policy::Register => {
+                "register (ABD: writes read first and reads write back, so both R and W limit every operation)".to_owned()
+            }
+            policy => policy.to_string(),
+        });
+        match policies.unique().join(", ").as_str() {
+            "" => String::new(),
+            names => format!(
+                "Policy: {names}. For the trade-offs of Dynamo-style quorums, run `schism sweep dynamo`."
+            ),
+        }
+    }
+}
+
+impl Cell {
+    /// Returns the row and the column as users see them.
+    pub(crate) fn title(&self) -> String {
+        format!("{}, {}", self.configuration, COLUMNS.documented(&self.fault))
+    }
+
+    /// Writes the suite into the cell's directory below `parent`, and returns that directory.
+    pub(super) fn write_suite(&self, parent: &Path) -> Result<PathBuf> {
+        let directory = parent.join(&self.suite.suite);
+        write_yaml(&self.suite, &directory.join("suite.yaml"))?;
+        Ok(directory)
+    }
+
+    /// Returns what is expected of `checker` in `keyspace`. The last prediction for it overrides theory.
+    pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
+        let theory = || theory::expected(&self.suite, keyspace, self.ready_made?, checker);
+        let prediction = self.predictions.iter().rfind(|it| it.covers(checker));
+        prediction.map(|it| it.expected.clone()).or_else(theory)
+    }
+}
+
+pub(super) fn heading(name: &str, about: &str) -> Heading {
+    Heading { name: name.to_owned(), about: about.to_owned() }
+}
+
+/// Returns what a directory's name and a link can have of `name`: `n3-r2-w2-strict`.
+fn slug(name: &str) -> String {
+    let letters = name.chars().map(|it| if it == ' ' { '-' } else { it.to_ascii_lowercase() });
+    letters.filter(|it| it.is_ascii_alphanumeric() || *it == '-').take(SLUG_MAX).collect()
+}

@@ -1,0 +1,92 @@
+//! `schism matrix`: a sweep that measures nothing, and repeats each cell until its predictions are decided.
+//!
+//! A predicted violation must be found, so the matrix shows both what the harness misses and what it reports wrongly.
+//! The built-in table, with all reasons, is `ci/suites/matrix.yaml`.
+
+mod text;
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use checker::Verdict;
+
+pub(crate) use self::text::{complaints, render};
+use super::prediction::Prediction;
+use super::{Grid, Tally};
+use crate::trials::Outcome;
+use crate::trials::search::{NextRun, Progress, Search};
+
+/// The table embedded in the binary.
+pub(crate) const EMBEDDED: &str = include_str!("../../../../../ci/suites/matrix.yaml");
+
+/// Runs the cells with these `numbers`, and calls `print` with a line for each. Returns the results so far, and
+/// whether all cells were run.
+pub(crate) fn run_cells<'g>(
+    search: &Search,
+    grid: &'g Grid,
+    numbers: &[usize],
+    print: impl Fn(&str),
+) -> (BTreeMap<usize, Tally<'g>>, Result<()>) {
+    let mut tallies = BTreeMap::new();
+    let work = |&number: &usize| {
+        let cell = &grid.cells[number];
+        search.repeat(&cell.suite, &cell.write_suite(&search.runs)?, Tally::new(cell))
+    };
+    let result = search.executor.for_each(numbers.iter().copied(), work, |number, tally| {
+        print(&format!("{}/{}  {}", tallies.len() + 1, numbers.len(), text::progress(&tally)));
+        tallies.insert(number, tally);
+        Ok(())
+    });
+    (tallies, result)
+}
+
+impl Tally<'_> {
+    /// Returns whether the runs agree with all predictions of the cell.
+    pub(crate) fn agreement(&self) -> Verdict {
+        Verdict::worst(self.cell.predictions.iter().map(|it| self.agreement_with(it)))
+    }
+
+    fn agreement_with(&self, prediction: &Prediction) -> Verdict {
+        match self.verdict(None, &prediction.checkers) {
+            Verdict::Unknown => Verdict::Unknown,
+            verdict if (verdict == Verdict::Valid) == prediction.holds() => Verdict::Valid,
+            _ => Verdict::Invalid,
+        }
+    }
+
+    fn is_violated(&self, prediction: &Prediction) -> bool {
+        self.verdict(None, &prediction.checkers) == Verdict::Invalid
+    }
+}
+
+impl Progress for Tally<'_> {
+    /// The seeds of `search` test the properties that should hold. The search for a violation continues past them.
+    fn next_run(&self, search: &Search) -> Option<NextRun> {
+        let runs = self.run_count();
+        let needs_run = |prediction: &Prediction| {
+            if prediction.holds() {
+                runs < search.seeds.count() && !self.is_conclusive()
+            } else {
+                self.took < search.timeout && !self.is_violated(prediction)
+            }
+        };
+        let seed = search.seeds.first.wrapping_add(runs);
+        (runs == 0 || self.cell.predictions.iter().any(needs_run))
+            .then(|| NextRun { seed, directory_name: seed.to_string() })
+    }
+
+    fn record(&mut self, seed: u64, outcome: &Outcome) {
+        self.add(seed, outcome);
+    }
+
+    fn is_as_expected(&self) -> bool {
+        self.agreement() == Verdict::Valid
+    }
+
+    fn is_conclusive(&self) -> bool {
+        self.cell.predictions.iter().any(|it| it.holds() && self.is_violated(it))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,106 @@
+//! Formats the results as a table with a line for each row, followed by each cell in which run and
+//! theory disagree.
+
+use std::collections::BTreeMap;
+
+use checker::Verdict;
+use checker::display_name::pluralize;
+use itertools::Itertools as _;
+use results::sweep::Expected;
+
+use crate::plan::aliases::COLUMNS;
+use crate::trials::sweep::prediction::Prediction;
+use crate::trials::sweep::{Cell, Grid, Tally};
+
+/// Prefix of results that theory did not predict.
+const DISAGREES: &str = "!!";
+
+const LEGEND: &str =
+    "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
+
+/// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
+/// are left out.
+pub(crate) fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
+    let columns = grid.faults.iter().map(|it| COLUMNS.documented(&it.name));
+    let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
+    for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
+        if row.iter().any(|(number, _)| tallies.contains_key(number)) {
+            let cells = row.iter().map(|(number, cell)| marks(cell, tallies.get(number)));
+            lines.push([row[0].1.configuration.clone()].into_iter().chain(cells).collect());
+        }
+    }
+    let complaints = tallies.values().flat_map(complaints).join("\n");
+    let text = format!("{}\n{LEGEND}\n\n{complaints}", results::align_columns("", &lines, 0..0));
+    text.trim_end().to_owned()
+}
+
+fn marks(cell: &Cell, tally: Option<&Tally<'_>>) -> String {
+    match tally {
+        None if cell.predictions.is_empty() => "~".to_owned(),
+        None => "·".to_owned(),
+        Some(tally) => cell.predictions.iter().map(|it| mark(tally, it)).join(" "),
+    }
+}
+
+/// Formats the result of one property: `LIN✗`, or `!!LIN✓` if a violation was predicted.
+fn mark(tally: &Tally<'_>, prediction: &Prediction) -> String {
+    let property = &prediction.property;
+    let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
+    match tally.agreement_with(prediction) {
+        Verdict::Valid => format!("{property}{mark}"),
+        Verdict::Invalid => format!("{DISAGREES}{property}{mark}"),
+        Verdict::Unknown => format!("{property}?"),
+    }
+}
+
+/// Returns a sentence for each prediction that was not confirmed.
+pub(crate) fn complaints(tally: &Tally<'_>) -> Vec<String> {
+    let complain = |prediction: &Prediction| {
+        let result = match (tally.agreement_with(prediction), &prediction.expected) {
+            (Verdict::Valid, _) => return None,
+            (Verdict::Unknown, _) => "unknown in every run".to_owned(),
+            (Verdict::Invalid, Expected::Breaks(reason)) => {
+                format!("predicted to be violated ({reason}), but held in {}", count_runs(tally))
+            }
+            (Verdict::Invalid, _) => {
+                format!("predicted to hold, but {}", first_violation(tally, prediction)?)
+            }
+        };
+        let property = match prediction.property.as_str() {
+            "" => "every property",
+            property => property,
+        };
+        Some(format!("{DISAGREES} {}: {property} was {result}", tally.cell.title()))
+    };
+    tally.cell.predictions.iter().filter_map(complain).collect()
+}
+
+fn first_violation(tally: &Tally<'_>, prediction: &Prediction) -> Option<String> {
+    tally.runs.iter().find_map(|(seed, run)| {
+        let checker =
+            prediction.checkers.chunks(1).find(|it| run.verdict(None, it) == Verdict::Invalid)?;
+        Some(format!("{} found a violation with seed {seed}", checker[0]))
+    })
+}
+
+/// Formats the line that reports a finished cell.
+pub(super) fn progress(tally: &Tally<'_>) -> String {
+    let agreement = match tally.agreement() {
+        Verdict::Valid => "as predicted",
+        Verdict::Unknown => "UNKNOWN",
+        Verdict::Invalid => "NOT AS PREDICTED",
+    };
+    format!("{}: {agreement}, {} in {:.1?}", tally.cell.title(), count_runs(tally), tally.took)
+}
+
+/// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 had no verdict`.
+fn count_runs(tally: &Tally<'_>) -> String {
+    let runs = format!("{} {}", tally.run_count(), pluralize("run", tally.run_count()));
+    let inconclusive = tally.runs.values().filter(|run| {
+        tally.cell.predictions.iter().any(|it| run.verdict(None, &it.checkers) == Verdict::Unknown)
+    });
+    match inconclusive.count() {
+        0 => runs,
+        count => format!("{runs} of which {count} had no verdict"),
+    }
+}

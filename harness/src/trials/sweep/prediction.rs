@@ -1,0 +1,115 @@
+//! The predictions in one cell of a table file: a property holds, or is violated for a given reason.
+//!
+//! The syntax of a cell is `LIN✗ inversion NLW✓`. A mark follows the file's name for a property, and the words after
+//! a violated one are the reason. `✓` alone means all properties, and `~` means no prediction.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools as _;
+use results::sweep::Expected;
+
+/// The prediction for one property, or for all.
+#[derive(Clone, Debug)]
+pub(crate) struct Prediction {
+    /// The file's name for the property. Empty: all properties.
+    pub(super) property: String,
+    /// The checkers that report its violation.
+    pub(super) checkers: Vec<String>,
+    pub(super) expected: Expected,
+}
+
+impl Prediction {
+    pub(super) fn holds(&self) -> bool {
+        self.expected == Expected::Holds
+    }
+
+    pub(super) fn covers(&self, checker: &str) -> bool {
+        self.checkers.iter().any(|it| it == checker)
+    }
+}
+
+/// Parses a cell whose suite runs the checkers `available`. `names` maps names of properties to checkers.
+///
+/// *Errors* are messages for the author of the table.
+pub(super) fn parse(
+    cell: &str,
+    names: &BTreeMap<String, String>,
+    available: &[String],
+) -> Result<Vec<Prediction>, String> {
+    const MARKS: [char; 2] = ['✓', '✗'];
+    let mut predictions = Vec::new();
+    let mut words = cell.split_whitespace().peekable();
+    while let Some(word) = words.next() {
+        let property = word
+            .strip_suffix(MARKS)
+            .ok_or_else(|| format!("`{word}` comes before any property"))?;
+        let reason = words.peeking_take_while(|it| !it.ends_with(MARKS)).join(" ");
+        let checkers = checkers(property, names, available)?;
+        let expected = if word.ends_with('✓') {
+            Expected::Holds
+        } else if property.is_empty() {
+            return Err("does not say which property is violated".to_owned());
+        } else if reason.is_empty() {
+            return Err(format!("gives no reason why {property} is violated"));
+        } else {
+            Expected::Breaks(reason)
+        };
+        predictions.push(Prediction { property: property.to_owned(), checkers, expected });
+    }
+    Ok(predictions)
+}
+
+fn checkers(
+    property: &str,
+    names: &BTreeMap<String, String>,
+    available: &[String],
+) -> Result<Vec<String>, String> {
+    if property.is_empty() {
+        return Ok(available.to_vec());
+    }
+    let checker = names.get(property).ok_or_else(|| {
+        format!("there is no property `{property}`; available: {}", names.keys().join(", "))
+    })?;
+    if available.contains(checker) {
+        return Ok(vec![checker.clone()]);
+    }
+    Err(format!("this row does not run the checker `{checker}`, only {}", available.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(cell: &str) -> Result<Vec<Prediction>, String> {
+        let names = [("LIN", "linearizability"), ("NLW", "lost-writes"), ("SIB", "false-siblings")];
+        let names = names.map(|(short, name)| (short.to_owned(), name.to_owned()));
+        let judges = ["linearizability", "lost-writes", "crashes"].map(str::to_owned);
+        parse(cell, &names.into(), &judges)
+    }
+
+    #[test]
+    fn a_cell_says_of_each_promise_whether_it_holds_and_why_not() {
+        let cell = said("LIN✗ slow clock NLW✓").unwrap();
+        let told = cell.iter().map(|it| (it.property.as_str(), it.expected.clone()));
+        let expected = [("LIN", Expected::Breaks("slow clock".into())), ("NLW", Expected::Holds)];
+        assert_eq!(told.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_mark_alone_speaks_of_whoever_may_object() {
+        assert_eq!(said("✓").unwrap()[0].checkers, ["linearizability", "lost-writes", "crashes"]);
+    }
+
+    #[test]
+    fn a_cell_that_cannot_be_understood_says_what_is_missing() {
+        let complaints = ["LIN✗", "✗ why", "why LIN✗", "FAST✓", "SIB✓"];
+        let complaints = complaints.map(|cell| format!("{cell}: {}", said(cell).unwrap_err()));
+        insta::assert_snapshot!(complaints.join("\n"), @r"
+        LIN✗: gives no reason why LIN is violated
+        ✗ why: does not say which property is violated
+        why LIN✗: `why` comes before any property
+        FAST✓: there is no property `FAST`; available: LIN, NLW, SIB
+        SIB✓: this row does not run the checker `false-siblings`, only linearizability, lost-writes, crashes
+        ");
+    }
+}

@@ -1,0 +1,191 @@
+//! The sweep of a suite: a row for each combination of values of its variables.
+
+use std::str::FromStr;
+
+use anyhow::{Result, anyhow, bail, ensure};
+use itertools::Itertools as _;
+
+use super::Faults;
+use super::grid::{Grid, heading};
+use crate::plan::suite::{Phases, Suite, validate};
+
+/// More rows would take hours, and are most likely a mistake.
+const ROWS_MAX: usize = 1000;
+
+/// The argument of one `--vary`.
+#[derive(Clone, Debug)]
+pub(crate) struct Variation {
+    name: String,
+    values: Vec<String>,
+}
+
+/// The suite with one value for each variable.
+struct Variant {
+    name: String,
+    suite: Suite,
+}
+
+impl FromStr for Variation {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Variation, Self::Err> {
+        let (name, list) =
+            text.split_once('=').ok_or("expected a name and values, such as r=1,2,3")?;
+        // An argument cannot contain NUL, so that can stand for an escaped comma.
+        let list = list.replace("\\,", "\0");
+        let values = list.split(',').map(|it| it.trim().replace('\0', ",")).collect_vec();
+        if values.iter().any(String::is_empty) {
+            return Err("a value is empty");
+        }
+        Ok(Variation { name: name.trim().to_owned(), values })
+    }
+}
+
+/// Returns the grid of the suite `text`. Ready-made `faults` replace its own faults and phases.
+pub(crate) fn vary(
+    file: &str,
+    text: &str,
+    variations: &[Variation],
+    faults: &Faults,
+) -> Result<Grid> {
+    let keeps_faults = faults.kinds.is_empty();
+    ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
+    let variants = variants(file, text, variations)?;
+    let targets =
+        variants.iter().map(|it| it.suite.cluster.database().capabilities()).collect_vec();
+    let columns = faults.columns(&[], &targets)?;
+    let mut grid = Grid::default();
+    for Variant { name, suite } in variants {
+        let row = heading(&name, &suite.about);
+        for (fault, column) in &columns {
+            let suite = Suite {
+                suite: grid.next_name(&name, fault),
+                phases: Phases {
+                    warm_up: column.phases.warm_up.max(suite.phases.warm_up),
+                    quiesce: column.phases.quiesce.max(suite.phases.quiesce),
+                    ..column.phases
+                },
+                swarm: column.swarm,
+                faults: column.faults.clone(),
+                ..suite.clone()
+            };
+            validate(&suite).map_err(|it| anyhow!("--fault does not fit {name}: {it}"))?;
+            grid.push(&row, &heading(fault, &column.about), suite).ready_made = column.ready_made;
+        }
+        if keeps_faults {
+            let column = if suite.faults.is_empty() {
+                heading("calm", "The suite has no faults.")
+            } else {
+                heading("suite faults", &format!("The faults and phases of {file}."))
+            };
+            let suite = Suite { suite: grid.next_name(&name, &column.name), ..suite };
+            grid.push(&row, &column, suite);
+        }
+    }
+    refuse_equal_rows(&grid)?;
+    Ok(grid)
+}
+
+fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Variant>> {
+    if let Some(name) = variations.iter().map(|it| &it.name).duplicates().next() {
+        bail!("--vary names `{name}` twice; list its values once, separated by commas");
+    }
+    let rows = variations.iter().map(|it| it.values.len()).fold(1, usize::saturating_mul);
+    ensure!(rows <= ROWS_MAX, "--vary gives {rows} combinations; the limit is {ROWS_MAX}");
+    let axes =
+        variations.iter().map(|it| it.values.iter().map(|value| (it.name.clone(), value.clone())));
+    let variants = axes.multi_cartesian_product().map(|values| {
+        let name = values.iter().map(|(name, value)| format!("{name}={value}")).join(" ");
+        let mut suite =
+            Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|it| {
+                if name.is_empty() { it } else { it.with_context(&format!("with {name}")) }
+            })?;
+        // A sweep reports every violation, and fails only on those that theory rules out.
+        suite.known_failures.clear();
+        Ok(Variant { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
+    });
+    variants.collect()
+}
+
+/// Refuses rows that would compare a configuration with itself.
+fn refuse_equal_rows(grid: &Grid) -> Result<()> {
+    let mut rows: Vec<Variant> = Vec::new();
+    for cell in grid.cells.iter().step_by(grid.faults.len()) {
+        let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };
+        if let Some(equal) = rows.iter().find(|it| it.suite == suite) {
+            bail!(
+                "{} and {} give the same suite: a value is repeated, or is used only in the faults \
+                 and phases that --fault replaces",
+                equal.name,
+                cell.configuration
+            );
+        }
+        rows.push(Variant { name: cell.configuration.clone(), suite });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use results::sweep::Expected;
+
+    use super::super::Fault;
+    use super::*;
+
+    const SUITE: &str = "
+suite: quorums
+variables: { r: 2, w: 2, outage: 1s }
+cluster: { nodes: 3, keyspaces: { register: { policy: lww, n: 3, r: '{{r}}', w: '{{w}}' } } }
+workloads: [{ workload: { register: {} }, clients: 3 }]
+phases: { warm-up: 1s, faults: 5s, recovery: 0s, quiesce: 2m }
+timeouts: { setup: 1m }
+faults: [{ kill: { at: 0s, lasting: '{{outage}}' } }]
+";
+
+    fn grid(variations: &str, kinds: &[Fault]) -> Result<Grid> {
+        let variations = variations.split_whitespace().map(|it| it.parse().unwrap()).collect_vec();
+        vary("s.yaml", SUITE, &variations, &Faults { kinds: kinds.to_vec(), lasting: None })
+    }
+
+    #[test]
+    fn every_combination_is_a_row_with_its_own_prediction() {
+        let cells = grid("w=1,ALL r=1,3", &[Fault::Cut]).unwrap().cells;
+        let rows = cells.iter().map(|cell| {
+            assert!(
+                cell.suite.timeouts.setup.is_some() && cell.suite.phases.quiesce.as_secs() == 120
+            );
+            let is_fresh = cell.expected("register", "stale-reads") == Some(Expected::Holds);
+            (cell.configuration.as_str(), is_fresh)
+        });
+        let expected =
+            [("w=1 r=1", false), ("w=1 r=3", true), ("w=ALL r=1", true), ("w=ALL r=3", true)];
+        assert_eq!(rows.collect_vec(), expected);
+    }
+
+    #[test]
+    fn without_options_the_only_cell_is_the_suite() {
+        let cell = grid("", &[]).unwrap().cells.into_iter().exactly_one().unwrap();
+        let suite = Suite { suite: cell.configuration, ..cell.suite };
+        assert_eq!(suite, Suite::parse("s.yaml", SUITE).unwrap());
+    }
+
+    #[test]
+    fn rows_that_are_invalid_or_equal_are_refused() {
+        assert_eq!(grid("outage=1s,2s", &[]).unwrap().cells.len(), 2);
+        for (variations, reason) in [
+            ("outage=1s,2s", "give the same suite"),
+            ("r=1,1", "give the same suite"),
+            ("r=1 r=2", "twice"),
+            ("r=1,4", "with r=4: "),
+        ] {
+            let error = grid(variations, &[Fault::Cut, Fault::Kill]).unwrap_err().to_string();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_backslash_keeps_a_comma_in_a_value() {
+        assert_eq!(r"flags=a=1\,b, c".parse::<Variation>().unwrap().values, ["a=1,b", "c"]);
+        assert!(["r", "r=", "r=1,,2"].iter().all(|it| it.parse::<Variation>().is_err()));
+    }
+}
