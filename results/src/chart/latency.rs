@@ -1,86 +1,67 @@
-//! The chart of latencies over time: median, 99th percentile and maximum of operations that ended `ok`, on a
-//! logarithmic scale.
+//! The overview's panel of latencies: median, 99th percentile and maximum, on a logarithmic scale.
 
-use super::LEFT;
-use super::frame::{ABOVE, BELOW, Frame, Run, draw_grid};
+use super::frame::{HEIGHT, Panel, Run, Strip, Tick, tooltip};
 use super::scale::{Log, label};
-use super::svg::{Anchor, Svg, polyline};
+use super::svg::polyline;
 use crate::run::series::{BucketLatency, Series};
 use crate::text::quantity;
 
-const HEIGHT: f64 = 220.0;
+const LEVELS_MAX: usize = 5;
 type Pick = fn(BucketLatency) -> u64;
-/// CSS class and value of each line, from back to front.
-const LINES: [(&str, Pick); 3] = [
-    ("line max", |latency| latency.max),
-    ("line p99", |latency| latency.p99),
-    ("line p50", |latency| latency.p50),
-];
+/// Name and value of each line, from front to back.
+const LINES: [(&str, Pick); 3] = [("p50", |it| it.p50), ("p99", |it| it.p99), ("max", |it| it.max)];
 
-/// Draws the chart. The lines are interrupted at buckets in which no operation ended `ok`.
-pub(crate) fn latency_over_time(series: &Series, run: Run<'_>) -> String {
-    let mut svg = Svg::new(ABOVE + HEIGHT + BELOW, "Latency over time, logarithmic");
-    let frame = Frame::new(run.last, ABOVE, ABOVE + HEIGHT);
+/// Draws the panel of one workload. Returns `None` if it has no latencies.
+pub(super) fn panel(workload: &str, series: &Series, run: Run<'_>) -> Option<Panel> {
     let latencies = || series.buckets.iter().filter_map(|bucket| bucket.latency);
-    let lowest = latencies().map(|latency| latency.p50).min().unwrap_or(1_000_000);
-    let highest = latencies().map(|latency| latency.max).max().unwrap_or(1_000_000);
-    let scale = Log::new((milliseconds(lowest), milliseconds(highest)), (frame.bottom, frame.top));
-
-    frame.draw_behind(&mut svg, run);
-    draw_grid(&mut svg, scale.ticks().into_iter().map(|tick| (scale.at(tick), label(tick))));
-    svg.text("unit", (LEFT - 8.0, frame.top - 22.0), Anchor::End, "ms");
-    for (class, pick) in LINES {
-        for part in points(series, frame, scale, pick) {
-            svg.path(class, &polyline(&part));
-        }
+    let lowest = latencies().map(|latency| latency.p50).min()?;
+    let highest = latencies().map(|latency| latency.max).max()?;
+    let scale = Log::new((milliseconds(lowest), milliseconds(highest)), (HEIGHT, 0.0));
+    let mut levels = Vec::new();
+    let ticks = scale.ticks();
+    for &tick in ticks.iter().rev().step_by(ticks.len().div_ceil(LEVELS_MAX)) {
+        let text = if tick < 1e3 { label(tick) + " ms" } else { label(tick / 1e3) + " s" };
+        levels.push(Tick { percent: scale.at(tick), label: text });
     }
-    draw_hovers(&mut svg, series, frame);
-    svg.finish()
+    let mut svg = run.plot("Latency over time, logarithmic", &levels);
+    for (name, pick) in LINES.into_iter().rev() {
+        svg.path(&format!("line {name}"), &path(series, run, scale, pick));
+    }
+    for (index, bucket) in series.buckets.iter().enumerate() {
+        let Some(latency) = bucket.latency else { continue };
+        let period = series.span(index);
+        let lines = LINES.map(|(name, pick)| {
+            format!("{name} {}", quantity::microseconds(pick(latency).div_ceil(1000)))
+        });
+        svg.rect("hover", run.column(period), Some(&tooltip(period, &lines.join("\n"))));
+    }
+    Some(Panel {
+        class: "tall",
+        title: format!("Latency of {workload}"),
+        note: "without refused operations".to_owned(),
+        legend: LINES.map(|(name, _)| (format!("stroke {name}"), name.to_owned())).into(),
+        strips: vec![Strip { plot: svg.finish(), levels, ..Strip::default() }],
+    })
 }
 
-/// Returns the continuous parts of a line, with a point in the middle of each bucket. A part of a single bucket is
-/// drawn as wide as the bucket, because a single point would be invisible.
-fn points(series: &Series, frame: Frame, scale: Log, pick: Pick) -> Vec<Vec<(f64, f64)>> {
-    let mut parts: Vec<Vec<(f64, f64)>> = Vec::new();
-    let mut broken = true;
-    for (at, bucket) in series.buckets.iter().enumerate() {
+/// Returns a line through the middles of the buckets, with a gap at each without latencies. Each part starts at the
+/// left edge of its bucket, because a single point would be invisible.
+fn path(series: &Series, run: Run<'_>, scale: Log, pick: Pick) -> String {
+    let mut path = String::new();
+    let mut points = Vec::new();
+    for (index, bucket) in series.buckets.iter().enumerate() {
         let Some(latency) = bucket.latency else {
-            broken = true;
+            path.push_str(&polyline(&std::mem::take(&mut points)));
             continue;
         };
-        let (begin, end) = series.span(at);
-        let column = frame.column(begin, end);
+        let column = run.column(series.span(index));
         let y = scale.at(milliseconds(pick(latency)));
-        if std::mem::take(&mut broken) {
-            parts.push(Vec::new());
+        if points.is_empty() {
+            points.push((column.x, y));
         }
-        let part = parts.last_mut().expect("the first bucket of a part has pushed it");
-        part.push((column.x + column.width / 2.0, y));
+        points.push((column.x + column.width / 2.0, y));
     }
-    let half = (frame.x(series.width) - frame.x(0)) / 2.0;
-    for part in &mut parts {
-        if let [(x, y)] = part[..] {
-            *part = vec![(x - half, y), (x + half, y)];
-        }
-    }
-    parts
-}
-
-fn draw_hovers(svg: &mut Svg, series: &Series, frame: Frame) {
-    for (at, bucket) in series.buckets.iter().enumerate() {
-        let Some(latency) = bucket.latency else { continue };
-        let (begin, end) = series.span(at);
-        let words = |nanoseconds: u64| quantity::microseconds(nanoseconds.div_ceil(1000));
-        let told = format!(
-            "{} – {} s\np50 {}\np99 {}\nmax {}",
-            quantity::seconds(begin),
-            quantity::seconds(end),
-            words(latency.p50),
-            words(latency.p99),
-            words(latency.max),
-        );
-        svg.rect("hover", frame.column(begin, end), Some(&told));
-    }
+    path + &polyline(&points)
 }
 
 /// Converts nanoseconds to milliseconds. Returns at least one nanosecond, because 0 has no logarithm.

@@ -5,7 +5,6 @@ use checker::{Anomaly, History};
 use super::frame::Run;
 use super::*;
 use crate::counterexample::witness::Layout;
-use crate::run::series::Series;
 use crate::run::windows;
 
 /// A history with a stale read, a partition and three phases, one second long.
@@ -18,22 +17,6 @@ fn by_line(svg: &str) -> String {
 
 fn recorded() -> History {
     History::parse(RECORDED.as_bytes()).unwrap()
-}
-
-#[test]
-fn charts_over_time_show_counts_latencies_faults_and_phases() {
-    let history = recorded();
-    let (faults, phases) = (history.faults(), windows::phases(&history));
-    let run = Run { last: windows::last_moment(&history), faults: &faults, phases: &phases };
-    let series = Series::of(&history, "register");
-    let nodes = ["n1".to_owned(), "n2".to_owned(), "n3".to_owned()];
-    insta::assert_snapshot!("fault-timeline", by_line(&fault_timeline(&nodes, run)));
-    let throughput = throughput_over_time(&series, run);
-    let bars = throughput.matches(r#"class="ok""#).count();
-    assert_eq!((bars, throughput.matches(r#"class="info""#).count()), (5, 1));
-    assert_eq!(throughput.matches(r#"class="band""#).count(), 1);
-    let parts = latency_over_time(&series, run).matches(r#"class="line p99""#).count();
-    assert_eq!(parts, 4, "five buckets, two of them neighbours");
 }
 
 #[test]
@@ -72,14 +55,8 @@ fn two_ticks_never_say_the_same() {
 }
 
 #[test]
-fn an_empty_history_still_draws() {
-    let history = History::from_events(Vec::new()).unwrap();
-    let series = Series::of(&history, "register");
+fn an_empty_witness_still_draws() {
     let run = Run { last: 0, faults: &[], phases: &[] };
-    for drawn in [throughput_over_time(&series, run), latency_over_time(&series, run)] {
-        assert!(drawn.ends_with("</svg>") && !drawn.contains("NaN"), "{drawn}");
-    }
-    assert!(!fault_timeline(&[], run).contains("NaN"));
     let nothing = Anomaly {
         name: String::new(),
         key: None,

@@ -59,6 +59,13 @@ impl Svg {
         Svg { text }
     }
 
+    /// Creates an image that the browser stretches to fill its box, so it must contain no text.
+    pub(super) fn stretched(height: f64, described: &str) -> Svg {
+        let mut svg = Svg::new(height, described);
+        svg.text.insert_str("<svg".len(), r#" preserveAspectRatio="none""#);
+        svg
+    }
+
     /// Returns the finished image.
     pub(super) fn finish(mut self) -> String {
         self.text.push_str("</svg>");

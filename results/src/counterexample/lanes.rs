@@ -1,4 +1,4 @@
-//! The picture of a counterexample with a lane for each node, and the events of that time.
+//! The picture of a counterexample or of a key's story, with a lane for each node.
 //!
 //! Bars are HTML elements with relative positions, so that their labels stay legible on a phone.
 
@@ -7,13 +7,14 @@ use checker::{Anomaly, Function, Outcome};
 
 use super::transaction;
 use super::witness::Layout;
-use crate::events::{Event, EventKind, RunEvents, Span, Track, Window, moments, seconds};
-use crate::text::{printable, wording};
+use crate::events::{RunEvents, Span, StoreEvent, Track, Window, moments, seconds};
+use crate::text::{printable, quantity, wording};
 
-/// These keep the counterexamples of a report below 3 MB.
+/// Keeps the counterexamples of a report below 3 MB.
 const BARS_MAX: usize = 200;
-const EVENTS_MAX: usize = 100;
-const EVENT_CHARS_MAX: usize = 400;
+/// Each of the store's events takes a row.
+const STORE_EVENTS_MAX: usize = 6;
+const LABEL_CHARS_MAX: usize = 60;
 /// The space that a tick's label needs on a phone, in percent.
 const TICK_WIDTH: f64 = 17.0;
 
@@ -22,11 +23,9 @@ const TICK_WIDTH: f64 = 17.0;
 pub(crate) struct Lanes {
     nodes: Vec<Lane>,
     ticks: Vec<(f64, String)>,
-    events: Vec<Event>,
-    is_complete: bool,
     has_leader: bool,
-    /// The number of the counterexample in `schism logs`.
-    number: usize,
+    /// A sentence for each kind of thing that is left out.
+    omissions: Vec<String>,
 }
 
 struct Lane {
@@ -57,46 +56,91 @@ struct Scale {
 
 impl Lanes {
     /// Returns `None` if the run has no journal, or the anomaly has no time.
-    pub(crate) fn of(anomaly: &Anomaly, number: usize, run: &RunEvents<'_>) -> Option<Lanes> {
+    pub(crate) fn of(anomaly: &Anomaly, run: &RunEvents<'_>) -> Option<Lanes> {
         let window = run.window_of(anomaly).filter(|_| run.has_journal())?;
-        let (mut spans, anchors) = (run.spans(window), moments(anomaly));
-        let has_all_bars = spans.len() <= BARS_MAX;
-        if !has_all_bars {
-            let distance = |span: &Span| {
-                let distances = anchors
-                    .iter()
-                    .map(|at| (span.window.from - at).max(at - span.window.to).max(0));
-                distances.min().unwrap_or(0)
-            };
-            let mut distances: Vec<i64> = spans.iter().map(distance).collect();
-            distances.sort_unstable();
-            spans.retain(|it| distance(it) <= distances[BARS_MAX - 1]);
-            spans.truncate(BARS_MAX);
+        let anchors = moments(anomaly);
+        let events = || run.store_events().iter().filter(|it| window.contains(it.time));
+        let is_relevant = |it: &&StoreEvent| it.omitted == 0 && it.concerns(anomaly.key.as_deref());
+        // The key's own events come first, and gossip gets the remaining room.
+        let mut actions = Vec::new();
+        let mut hidden = 0;
+        for has_key in [true, false] {
+            let group = events().filter(is_relevant).filter(|it| it.key.is_some() == has_key);
+            let mut spans = group.map(event_span).collect();
+            hidden += keep_nearest(&mut spans, &anchors, STORE_EVENTS_MAX - actions.len());
+            actions.append(&mut spans);
         }
-        spans.extend(operation_spans(anomaly));
-        let (scale, excerpt) =
-            (Scale::of(&spans, window), run.excerpt(anomaly, window, EVENTS_MAX));
-        Some(Lanes {
-            nodes: run.nodes().into_iter().map(|node| Lane::of(node, &spans, &scale)).collect(),
+        actions.extend(operation_spans(anomaly));
+        actions.sort_by_key(|it| it.window.from);
+        let mut lanes = Lanes::new(&run.nodes(), actions, &anchors, window, run);
+        lanes.note_omission("Events of this key and of gossip that are not drawn", hidden);
+        let unlisted = events().map(|it| it.omitted).sum();
+        lanes.note_omission("Events of any key that the store only counted", unlisted);
+        Some(lanes)
+    }
+
+    /// Draws `events`, with lanes only for the nodes that they name.
+    pub(crate) fn of_events(events: &[&StoreEvent], window: Window, run: &RunEvents<'_>) -> Lanes {
+        let mut nodes = run.nodes();
+        nodes.retain(|node| {
+            events.iter().any(|it| it.node == *node || it.peer.as_deref() == Some(*node))
+        });
+        let anchors: Vec<i64> = events.iter().map(|it| it.time).collect();
+        Lanes::new(&nodes, events.iter().copied().map(event_span).collect(), &anchors, window, run)
+    }
+
+    /// Draws `actions` below the states and faults of their nodes.
+    fn new(
+        nodes: &[&str],
+        actions: Vec<Span>,
+        anchors: &[i64],
+        window: Window,
+        run: &RunEvents<'_>,
+    ) -> Lanes {
+        let mut spans = run.spans(window);
+        spans.retain(|it| nodes.contains(&it.node.as_str()));
+        let hidden = keep_nearest(&mut spans, anchors, BARS_MAX);
+        spans.extend(actions);
+        let scale = Scale::of(&spans, window);
+        let mut lanes = Lanes {
+            nodes: nodes.iter().map(|node| Lane::of(node, &spans, &scale)).collect(),
             ticks: scale.ticks(),
-            events: excerpt.events,
-            is_complete: excerpt.is_complete && has_all_bars,
             has_leader: spans.iter().any(|it| it.track == Track::Leader),
-            number,
-        })
+            omissions: Vec::new(),
+        };
+        lanes.note_omission("States and faults that are not drawn", hidden);
+        lanes
     }
 
-    fn class_of(event: &Event) -> &'static str {
-        match event.kind {
-            EventKind::Log if event.is_unusual => "log unusual",
-            EventKind::Log => "log",
-            EventKind::Operation => "operation",
-            _ => "change",
+    fn note_omission(&mut self, what: &str, count: u64) {
+        if count > 0 {
+            self.omissions.push(format!("{what}: {}.", quantity::count(count)));
         }
     }
+}
 
-    fn text_of(event: &Event) -> String {
-        printable::one_line(&event.text.replace('\t', "  "), EVENT_CHARS_MAX)
+/// Keeps the `count` spans that are nearest to an anchor, in their order. Returns how many it removed.
+fn keep_nearest(spans: &mut Vec<Span>, anchors: &[i64], count: usize) -> u64 {
+    let distance = |span: &Span| {
+        let Window { from, to } = span.window;
+        anchors.iter().map(|at| (from - at).max(at - to).max(0)).min().unwrap_or(0)
+    };
+    let mut distances: Vec<i64> = spans.iter().map(distance).collect();
+    distances.sort_unstable();
+    if let Some(farthest) = distances.iter().take(count).next_back() {
+        spans.retain(|it| distance(it) <= *farthest);
+    }
+    spans.truncate(count);
+    (distances.len() - spans.len()) as u64
+}
+
+fn event_span(event: &StoreEvent) -> Span {
+    Span {
+        node: event.node.clone(),
+        track: Track::Operation,
+        class: "event",
+        label: printable::one_line(&event.to_string(), LABEL_CHARS_MAX),
+        window: Window { from: event.time, to: event.time },
     }
 }
 
@@ -144,9 +188,12 @@ impl Lane {
             self.rows.push(Row { track, bars: Vec::new(), taken_until: 0.0 });
             self.rows.len() - 1
         });
-        let end = if to == i64::MAX { String::new() } else { format!(" to {} s", seconds(to)) };
-        let (label, times) =
-            (printable::name(&span.label), format!("from {} s{end}", seconds(from)));
+        let times = match to {
+            i64::MAX => format!("from {} s", seconds(from)),
+            _ if to == from => format!("at {} s", seconds(from)),
+            _ => format!("from {} s to {} s", seconds(from), seconds(to)),
+        };
+        let label = printable::name(&span.label);
         self.rows[index].bars.push(Bar { left, width: right - left, class, label, times });
         self.rows[index].taken_until = right;
     }

@@ -69,3 +69,15 @@ pub(super) fn nearest(name: &str) -> String {
     let names = names.iter().map(String::as_str).collect_vec();
     similar::get_close_matches(name, &names, 3, 0.0).iter().map(|it| format!("`{it}`")).join(", ")
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::counterexample::meanings::meaning;
+
+    #[test]
+    fn every_built_in_anomaly_has_a_plain_sentence() {
+        for name in super::all().chain(["read your writes + monotonic reads".to_owned()]) {
+            assert!(meaning(&name).is_some(), "add `{name}` to counterexample/meanings.rs");
+        }
+    }
+}

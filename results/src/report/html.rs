@@ -10,18 +10,22 @@ use checker::{FaultWindow, Finding, History, Outcome, Verdict};
 use itertools::Itertools as _;
 
 use crate::RunDirectory;
-use crate::chart::{self, Run, Shape, kind_class};
+use crate::chart::{self, Overview, Run, Shape, kind_class};
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::excerpt::LogExcerpt;
+use crate::counterexample::headline::headline;
 use crate::counterexample::lanes::Lanes;
 use crate::counterexample::levels::LevelTable;
+use crate::counterexample::quorums::Quorums;
 use crate::counterexample::witness::{Layout, Row};
 use crate::events::RunEvents;
 use crate::marks::Coverage;
 use crate::report::diagnostics::Diagnostics;
 use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
-use crate::run::series::Series;
+use crate::report::scope::Scope;
+use crate::report::story::{Story, stories};
 use crate::run::summary::Summary;
 use crate::run::windows::Phase;
 use crate::run::{load, windows};
@@ -30,27 +34,26 @@ use crate::text::{quantity, wording};
 
 #[derive(Template)]
 #[template(path = "report.html")]
-struct Page {
+struct Page<'a> {
     suite: String,
     seed: u64,
     repeat: String,
-    verdict: Word,
-    meaning: String,
+    verdict: Verdict,
+    findings: &'a [Finding],
+    scope: Scope<'a>,
+    overview: Overview<'a>,
+    stories: Vec<Story>,
+    /// All operations that ended `ok`, `info` and `fail`, if there are any.
+    totals: Option<[String; 3]>,
     facts: Vec<(&'static str, String)>,
     configuration: BTreeMap<String, String>,
-    findings: Vec<FindingView>,
-    not_checked: Vec<String>,
     known: Vec<String>,
     exercised: Option<String>,
     levels: Vec<LevelTable>,
     anomalies: Vec<AnomalyView>,
     more_anomalies: String,
     diagnostics: String,
-    kinds: Vec<(&'static str, String)>,
     faults: Vec<FaultView>,
-    toothless: bool,
-    fault_timeline: String,
-    charts: Vec<WorkloadCharts>,
     functions: Vec<OperationRow>,
     under_faults: Vec<OperationRow>,
     phases: Vec<PhaseView>,
@@ -58,40 +61,28 @@ struct Page {
     coverage: Coverage,
 }
 
-impl Page {
+impl Page<'_> {
+    /// Whether a checker's summary is the only account of a violation, and so must not be folded.
+    fn has_unexplained_violation(&self) -> bool {
+        self.findings.iter().any(|it| it.verdict == Verdict::Invalid && it.anomalies.is_empty())
+    }
+
     /// Whether the page needs the style sheet for transactions.
     fn has_transactions(&self) -> bool {
         !self.levels.is_empty() || self.anomalies.iter().any(|it| it.has_transactions)
     }
 }
 
-/// The charts of one workload. Pooled charts would hide how keyspaces differ.
-struct WorkloadCharts {
-    name: String,
-    bucket: String,
-    throughput: String,
-    latency: String,
-}
-
-/// A verdict, with the CSS class for its colour.
-struct Word {
-    word: &'static str,
-    class: &'static str,
-}
-
-struct FindingView {
-    verdict: Word,
-    checker: String,
-    summary: String,
-}
-
 struct AnomalyView {
     title: String,
+    headline: String,
     checker: String,
     because: String,
     cycle: Option<CycleView>,
     has_transactions: bool,
     lanes: Option<Lanes>,
+    quorums: Option<Quorums>,
+    excerpt: Option<LogExcerpt>,
     /// The operations by process; empty if there are lanes, or for a cycle that does not depend on real time.
     diagram: String,
     may: bool,
@@ -145,30 +136,27 @@ pub(crate) fn html(
     // An unreadable journal must not cost the report. `schism logs` shows the error.
     let events =
         RunEvents::load(directory, history).unwrap_or_else(|_| RunEvents::without_journal(history));
-    let view = |(found, number): (&Found<'_>, usize)| {
-        anomaly_view(found, run, Lanes::of(found.anomaly, number, &events))
-    };
+    let view = |(found, number): (&Found<'_>, usize)| anomaly_view(found, number, run, &events);
+    let all = summary.operations;
     let page = Page {
         suite: summary.run.suite.clone(),
         seed: summary.run.seed,
         repeat: summary.run.repeat.clone(),
-        verdict: word(summary.verdict),
-        meaning: wording::meaning_of_run(summary, findings),
+        verdict: summary.verdict,
+        findings,
+        scope: Scope::of(summary, findings),
+        overview: Overview::new(run, summary, history, &events, &shown),
+        stories: stories(history, &events),
+        totals: (all.total() > 0).then(|| [all.ok, all.info, all.fail].map(quantity::count)),
         facts: facts(summary),
         configuration: summary.run.configuration.clone(),
-        toothless: summary.faults.iter().any(|fault| !fault.bit),
-        findings: findings.iter().map(finding_view).collect(),
-        not_checked: summary.not_checked.clone(),
         known: summary.known_lines(findings),
         exercised: summary.exercised.as_ref().map(ToString::to_string),
         levels: LevelTable::all(findings),
         anomalies: shown.iter().zip(1..).map(view).collect(),
         diagnostics: Diagnostics::new(directory, history, &events.servers).render()?,
         more_anomalies: wording::more_anomalies(&more, "findings.json"),
-        kinds: kinds(&summary.faults),
         faults: summary.faults.iter().map(fault_view).collect(),
-        fault_timeline: chart::fault_timeline(&summary.run.nodes, run),
-        charts: summary.workloads.keys().map(|name| charts(history, name, run)).collect(),
         functions: operation_rows(summary),
         under_faults: fault_rows(summary),
         phases: phase_views(summary, &phases),
@@ -178,50 +166,27 @@ pub(crate) fn html(
     page.render().map(|html| crate::text::printable::lines(&html))
 }
 
-fn charts(history: &History, workload: &str, run: Run<'_>) -> WorkloadCharts {
-    let series = Series::of(history, workload);
-    WorkloadCharts {
-        name: workload.to_owned(),
-        bucket: series.width_in_words(),
-        throughput: chart::throughput_over_time(&series, run),
-        latency: chart::latency_over_time(&series, run),
-    }
-}
-
-fn word(verdict: Verdict) -> Word {
-    let class = match verdict {
-        Verdict::Valid => "valid",
-        Verdict::Unknown => "unknown",
-        Verdict::Invalid => "invalid",
-    };
-    Word { word: wording::verdict(verdict), class }
-}
-
-/// Returns the names and values in the head of the page.
+/// Returns the names and values in the section “Run”.
 fn facts(summary: &Summary) -> Vec<(&'static str, String)> {
     let run = &summary.run;
     vec![
         ("Seed", run.seed.to_string()),
         ("Network", run.tier.clone()),
         ("Nodes", run.nodes.join(" ")),
-        ("Faults", wording::faults(&summary.faults)),
-        ("Operations", quantity::count(summary.operations.total())),
         ("Throughput", format!("{} ok/s", quantity::rate(summary.ok_per_second))),
         ("Duration", wording::lasted(summary)),
         ("Started", run.started.strftime("%Y-%m-%d %H:%M:%S%.3f UTC").to_string()),
     ]
 }
 
-fn finding_view(finding: &Finding) -> FindingView {
-    FindingView {
-        verdict: word(finding.verdict),
-        checker: wording::checker(finding),
-        summary: wording::summary(finding),
-    }
-}
-
-fn anomaly_view(found: &Found<'_>, run: Run<'_>, lanes: Option<Lanes>) -> AnomalyView {
+fn anomaly_view(
+    found: &Found<'_>,
+    number: usize,
+    run: Run<'_>,
+    events: &RunEvents<'_>,
+) -> AnomalyView {
     let anomaly = found.anomaly;
+    let lanes = Lanes::of(anomaly, events);
     let layout = Layout::of(anomaly);
     let left_out = match layout.left_out {
         0 => String::new(),
@@ -232,6 +197,7 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>, lanes: Option<Lanes>) -> Anomal
     let shows_time = lanes.is_none() && cycle.as_ref().is_none_or(Cycle::has_real_time_edge);
     AnomalyView {
         title: wording::anomaly(anomaly),
+        headline: headline(anomaly),
         checker: wording::checkers(&found.by),
         because: because(anomaly, run.faults),
         cycle: cycle.as_ref().map(cycle_view),
@@ -240,6 +206,8 @@ fn anomaly_view(found: &Found<'_>, run: Run<'_>, lanes: Option<Lanes>) -> Anomal
         never: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Fail),
         diagram: if shows_time { chart::interval_diagram(&layout, run) } else { String::new() },
         lanes,
+        quorums: Quorums::of(anomaly, events),
+        excerpt: LogExcerpt::of(anomaly, number, events),
         unit: layout.unit(),
         rows: layout.rows.iter().map(cells).collect(),
         left_out,
@@ -265,17 +233,6 @@ fn cycle_view(cycle: &Cycle<'_>) -> CycleView {
     }
 }
 
-/// Returns the kinds of faults in the run, each with the CSS class for its colour.
-fn kinds(faults: &[FaultWindow]) -> Vec<(&'static str, String)> {
-    let mut kinds: Vec<_> = faults
-        .iter()
-        .map(|fault| (kind_class(&fault.kind), display_name::fault(&fault.kind).to_owned()))
-        .collect();
-    kinds.sort();
-    kinds.dedup();
-    kinds
-}
-
 fn fault_view(fault: &FaultWindow) -> FaultView {
     let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
     FaultView {
@@ -298,5 +255,21 @@ fn phase_views(summary: &Summary, phases: &[Phase]) -> Vec<PhaseView> {
         counts: [of.operations.ok, of.operations.info, of.operations.fail].map(quantity::count),
         rate: quantity::rate(of.ok_per_second),
     };
-    summary.phases.iter().zip(phases).map(view).collect()
+    let mut views: Vec<PhaseView> = summary.phases.iter().zip(phases).map(view).collect();
+    // An operation can be due before the first phase is recorded.
+    let mut rest = summary.operations;
+    for phase in &summary.phases {
+        rest.ok = rest.ok.saturating_sub(phase.operations.ok);
+        rest.info = rest.info.saturating_sub(phase.operations.info);
+        rest.fail = rest.fail.saturating_sub(phase.operations.fail);
+    }
+    if !views.is_empty() && rest.total() > 0 {
+        views.push(PhaseView {
+            name: "outside any phase".to_owned(),
+            span: String::new(),
+            counts: [rest.ok, rest.info, rest.fail].map(quantity::count),
+            rate: String::new(),
+        });
+    }
+    views
 }

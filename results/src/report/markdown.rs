@@ -9,10 +9,12 @@ use checker::{Anomaly, FaultWindow, Finding};
 
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::headline::headline;
 use crate::counterexample::levels::{self, LevelTable};
 use crate::counterexample::witness::Layout;
 use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
+use crate::report::scope::Scope;
 use crate::run::summary::Summary;
 use crate::run::{load, windows};
 use crate::text::display_name;
@@ -23,22 +25,22 @@ const IN_MEMORY: &str = "writing to a string cannot fail";
 /// Renders the content of `report.md`.
 pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
     let mut text = String::new();
-    let (run, word) = (&summary.run, wording::verdict(summary.verdict));
-    let meaning = escape(&wording::meaning_of_run(summary, findings));
+    let run = &summary.run;
+    let scope = Scope::of(summary, findings);
+    let word = scope.verdict;
+    let meaning = escape(&scope.meaning);
     writeln!(text, "## {}: {word}\n\n{meaning}\n", escape(&run.suite)).expect(IN_MEMORY);
     text.extend(summary.known_lines(findings).iter().map(|line| escape(line) + "\n\n"));
-    text.push_str(&head(summary));
-    text.push_str("\n| verdict | checker | what was checked |\n|---|---|---|\n");
-    for finding in findings {
-        let checker = escape(&wording::checker(finding));
-        let word = wording::verdict(finding.verdict);
-        writeln!(text, "| **{word}** | {checker} | {} |", escape(&wording::summary(finding)))
-            .expect(IN_MEMORY);
+    text.push_str(&head(summary, &scope));
+    if !scope.properties.is_empty() {
+        write!(text, "\n{}", findings_table(&scope.properties)).expect(IN_MEMORY);
     }
-    if !summary.not_checked.is_empty() {
+    if !scope.gaps.is_empty() {
         text.push_str("\n### Not checked\n\n");
-        text.extend(summary.not_checked.iter().map(|entry| format!("- {}\n", escape(entry))));
+        text.extend(scope.gaps.iter().map(|entry| format!("- {}\n", escape(entry))));
     }
+    let not_attempted = escape(&scope.not_attempted.join("; "));
+    writeln!(text, "\nOutside this run: {not_attempted}.").expect(IN_MEMORY);
     text.extend(LevelTable::all(findings).iter().map(levels_section));
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
     for found in &shown {
@@ -48,26 +50,39 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
         let more = escape(&wording::more_anomalies(&more, "findings.json"));
         writeln!(text, "\n{more}").expect(IN_MEMORY);
     }
+    if !scope.supporting.is_empty() {
+        text.push_str(&folded("Self-checks and measurements", &findings_table(&scope.supporting)));
+    }
     text.push_str(&folded("Faults", &faults(&summary.faults)));
     text.push_str(&folded("Latencies", &latencies(summary)));
     writeln!(text, "\nRepeat with\n\n{}", fenced(&run.repeat)).expect(IN_MEMORY);
     text
 }
 
-fn head(summary: &Summary) -> String {
+fn findings_table(findings: &[&Finding]) -> String {
+    let mut text = "| verdict | checker | what was checked |\n|---|---|---|\n".to_owned();
+    for finding in findings {
+        let checker = escape(&wording::checker(finding));
+        let word = wording::verdict(finding.verdict);
+        writeln!(text, "| **{word}** | {checker} | {} |", escape(&wording::summary(finding)))
+            .expect(IN_MEMORY);
+    }
+    text
+}
+
+fn head(summary: &Summary, scope: &Scope<'_>) -> String {
     let run = &summary.run;
-    let operations = quantity::counted(summary.operations.total(), "operation");
     let lines = [
         format!("seed {}", run.seed),
         format!("{} on {}", quantity::counted(run.nodes.len() as u64, "node"), run.tier),
-        format!("{operations} in {}", wording::lasted(summary)),
-        wording::counts(summary.operations),
+        scope.operations.clone(),
         wording::faults(&summary.faults),
     ];
     let exercised = summary.exercised.as_ref().map(|it| format!("Exercised: {it}"));
     lines
         .iter()
         .chain(&exercised)
+        .chain(&scope.warning)
         .fold(String::new(), |text, line| text + "- " + &escape(line) + "\n")
 }
 
@@ -79,10 +94,11 @@ fn levels_section(table: &LevelTable) -> String {
 pub(crate) fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
     let anomaly = found.anomaly;
     let (name, by) = (escape(&wording::anomaly(anomaly)), escape(&wording::checkers(&found.by)));
-    let (head, table) = (format!("\n### {name}\n\nFound by {by}.\n"), witness_table(anomaly));
+    let head = format!("\n### {name}\n\n**{}** Found by {by}.\n", escape(&headline(anomaly)));
+    let table = witness_table(anomaly);
     match Cycle::of(anomaly) {
         Some(cycle) => head + &table + &edge_list(&cycle, &cycle::conclusion(anomaly, faults)),
-        None => format!("{head}\n{}\n{table}", escape(&wording::because(anomaly, faults))),
+        None => format!("{head}{table}\n{}\n", escape(&wording::because(anomaly, faults))),
     }
 }
 

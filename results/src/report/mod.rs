@@ -12,4 +12,6 @@ pub(crate) mod normalized;
 pub(crate) mod operation_row;
 pub(crate) mod picture;
 pub(crate) mod render;
+mod scope;
+mod story;
 pub(crate) mod verdict_text;

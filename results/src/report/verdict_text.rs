@@ -36,7 +36,7 @@ use crate::text::{quantity, wording};
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
 /// Checkers whose result is their figures, and not their verdict.
-const MEASUREMENTS: [&str; 3] = ["service", "staleness", "starvation"];
+pub(super) const MEASUREMENTS: [&str; 3] = ["service", "staleness", "starvation"];
 
 /// Largest number of characters of a summary or an explanation.
 const PARAGRAPH_CHARS: usize = 8_000;
@@ -65,10 +65,7 @@ pub fn brief_verdict_text(
 ) -> String {
     let mut by_keyspace = BTreeMap::<_, Vec<&str>>::new();
     let mut detailed = Vec::new();
-    // This self-check never fails, but its warning explains timeouts.
-    let is_warning =
-        |it: &Finding| it.checker == "starvation" && it.summary.starts_with("the machine was busy");
-    for finding in findings.iter().filter(|it| is_warning(it) || !is_passed_self_check(it)) {
+    for finding in findings.iter().filter(|it| warns_of_load(it) || !is_passed_self_check(it)) {
         if finding.verdict == Verdict::Valid && !MEASUREMENTS.contains(&&*finding.checker) {
             let name = if finding.checker == "crashes" {
                 "no unplanned crashes"
@@ -89,6 +86,11 @@ pub fn brief_verdict_text(
     }
     body += &in_full(&detailed, &summary.faults, "findings.json", style);
     run_text(summary, findings, &body, report_path, style)
+}
+
+/// Whether `finding` says that the machine was busy. That self-check never fails, but its warning explains timeouts.
+pub(super) fn warns_of_load(finding: &Finding) -> bool {
+    finding.checker == "starvation" && finding.summary.starts_with("the machine was busy")
 }
 
 /// Renders the verdict and totals of a run, `body`, what was not checked, and the next steps.

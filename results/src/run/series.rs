@@ -4,7 +4,7 @@
 //! invocation if it has no completion. Its latency belongs to the bucket in which it was due: what a user had to wait who
 //! came at that time. The width is a round number that gives fewer than 160 buckets.
 
-use checker::{Function, History, Operation, Outcome};
+use checker::History;
 
 use crate::latency::estimates;
 use crate::run::summary::Counts;
@@ -46,19 +46,14 @@ pub(crate) struct BucketLatency {
 }
 
 impl Series {
-    /// Collects the operations of one workload in buckets.
+    /// Collects the operations of one workload in buckets. The counts leave out the final replica reads.
     pub(crate) fn of(history: &History, workload: &str) -> Series {
         let last = windows::last_moment(history);
         let width = bucket_width(last);
         let mut buckets =
             vec![(Counts::default(), Vec::<(u64, u64)>::new()); (last / width) as usize + 1];
-        // Final reads ask every node for every key, and nodes that are no replica of the key refuse. These refusals
-        // are no failures of the store.
-        let is_refusal = |operation: &&Operation| {
-            operation.f == Function::ReadReplica && operation.outcome == Outcome::Fail
-        };
         let operations = history.operations().iter().filter(|it| wording::workload(it) == workload);
-        for operation in operations.filter(|it| !is_refusal(it)) {
+        for operation in operations.filter(|it| it.is_coordinated()) {
             let at = (operation.ended.unwrap_or(operation.began) / width) as usize;
             buckets[at].0.add(&operation.outcome);
         }
@@ -107,7 +102,7 @@ impl BucketLatency {
 }
 
 /// Returns the smallest width of [`WIDTHS_MS`] with fewer than [`BUCKETS_MAX`] buckets, or else the largest.
-fn bucket_width(last: u64) -> u64 {
+pub(crate) fn bucket_width(last: u64) -> u64 {
     let widths = WIDTHS_MS.iter().map(|ms| ms * MILLISECOND);
     let widest = WIDTHS_MS[WIDTHS_MS.len() - 1] * MILLISECOND;
     widths.into_iter().find(|width| last / width < BUCKETS_MAX).unwrap_or(widest)

@@ -120,7 +120,7 @@ fn broken(findings: &[Finding], faults: &[FaultWindow]) -> Option<String> {
 }
 
 /// Joins `parts`: `a`, `a and b`, `a, b and c`.
-fn enumerate(parts: &[String]) -> String {
+pub(crate) fn enumerate(parts: &[String]) -> String {
     match parts {
         [] => String::new(),
         [only] => only.clone(),
@@ -257,7 +257,8 @@ fn asks(f: &Function) -> bool {
     matches!(f, Function::Read | Function::ReadReplica | Function::Dequeue)
 }
 
-fn value(value: &Value) -> String {
+/// Formats a value. A large set loses its middle.
+pub(crate) fn value(value: &Value) -> String {
     match value {
         Value::Set(elements) if elements.len() > ELEMENTS_SHOWN => long_set(elements),
         other => printable::name(&other.to_string()),

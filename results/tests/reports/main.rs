@@ -12,6 +12,8 @@ mod known;
 #[path = "../../../checker/tests/all/labelled.rs"]
 mod labelled;
 #[cfg(test)]
+mod opening;
+#[cfg(test)]
 mod sample;
 #[cfg(test)]
 mod script;
@@ -19,6 +21,8 @@ mod script;
 mod snapshot;
 #[cfg(test)]
 mod stalls;
+#[cfg(test)]
+mod stories;
 #[cfg(test)]
 mod sweeps;
 #[cfg(test)]

@@ -66,7 +66,7 @@ fn a_cut_shows_the_choice_between_consistency_and_availability() {
     let home = scratch.path("runs/sweep/latest");
     browser::look_at(&home.join("report.html"), 2);
     // The faults, and throughput and latency of each keyspace.
-    browser::look_at(&home.join(&weak.worst_run).join("report.html"), 5);
+    browser::look_at(&home.join(&weak.worst_run).join("report.html"), 4);
 }
 
 #[test]
