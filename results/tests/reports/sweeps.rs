@@ -2,7 +2,7 @@
 
 use checker::{History, Verdict};
 use itertools::Itertools as _;
-use results::sweep::{Cell, Expected, Heading, Promise, Samples, Side, Sweep};
+use results::sweep::{Cell, Expected, Heading, Promise, Proportion, Samples, Side, Sweep};
 use serde_json::{Value, json};
 
 /// Returns the samples of a run in which n3 is cut off from the 1st to the 3rd second.
@@ -71,8 +71,67 @@ fn staleness_is_that_of_the_reads_during_the_fault() {
 }
 
 #[test]
-fn names_of_the_user_stay_text_in_every_format() {
-    let (row, column) = ("=1+1,\"<script>|*", "@cut;-2");
+fn a_share_has_its_wilson_interval() {
+    let interval = |count, total| format!("{:.4?}", Proportion::new(count, total).interval());
+    assert_eq!(interval(81, 263), "[0.2553, 0.3662]");
+    assert_eq!(interval(20, 20), "[0.8389, 1.0000]");
+    assert_eq!(Proportion::new(81, 263).to_string(), "31% ±6");
+}
+
+/// Returns the samples of 300 operations without a fault, of which every `period`th ends as `outcome`. The first
+/// 100 are left out as the time to connect. Operation i takes i µs.
+fn baseline(f: &str, outcome: &str, period: u64) -> Samples {
+    let mut events = (1..=300).flat_map(|number: u64| {
+        let end = if number.is_multiple_of(period) { outcome } else { "ok" };
+        [(0, "invoke"), (number * 1000 - 500, end)].map(|(offset, kind)| {
+            let time = number * 1_000_000 + offset;
+            json!({ "time": time, "process": number, "type": kind, "f": f, "key": "k:1", "value": number })
+        })
+    });
+    let mut samples = Samples::default();
+    samples.add(&History::parse(events.join("\n").as_bytes()).expect("a history"), "k");
+    samples
+}
+
+#[test]
+fn a_baseline_fails_by_errors_and_timeouts_but_not_by_contention_or_chance() {
+    assert!(baseline("write", "fail", 5).baseline_fails());
+    assert!(baseline("dequeue", "info", 2).baseline_fails());
+    assert!(!baseline("dequeue", "fail", 2).baseline_fails());
+    assert!(!baseline("write", "fail", 9).baseline_fails());
+    assert!(!samples().baseline_fails(), "failures under a fault are not the baseline's");
+}
+
+#[test]
+fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
+    let samples = baseline("write", "fail", 2);
+    let mut sweep = sweep("row", "calm");
+    let cell = &mut sweep.cells[0];
+    cell.clients = samples.clients();
+    cell.staleness = None;
+    let name = Promise::BASELINE.to_owned();
+    cell.promises[1] = Promise { name, verdict: Verdict::Unknown, broken_runs: 0, expected: None };
+    let scratch = tempfile::tempdir().unwrap();
+    sweep.write_with(scratch.path(), "Policy: lww.", &[samples]).unwrap();
+    for file in ["report.html", "report.md"] {
+        let report = std::fs::read_to_string(scratch.path().join(file)).unwrap();
+        for part in [
+            "baseline already fails: row under none (50% of writes were",
+            "guarantees it: row under none (no stale reads)",
+            "Policy: lww.",
+            "179\u{202f}µs to 221\u{202f}µs",
+        ] {
+            assert!(report.contains(part), "{file} lacks {part}:\n{report}");
+        }
+        let has_column = |name| {
+            report.contains(&format!(">{name}</th>")) || report.contains(&format!("| {name} |"))
+        };
+        assert_eq!(["p90", "p99", "stale"].map(has_column), [true, false, false], "{file}");
+    }
+}
+
+/// Returns a sweep of one cell, whose verdicts both differ from theory.
+fn sweep(row: &str, column: &str) -> Sweep {
     let heading =
         |name: &str| vec![Heading { name: name.to_owned(), about: "<script>".to_owned() }];
     let promise = |name: &str, verdict, expected| {
@@ -93,7 +152,7 @@ fn names_of_the_user_stay_text_in_every_format() {
         staleness: samples().staleness("3/1/1".parse().ok()),
         fell_behind: true,
     };
-    let sweep = Sweep {
+    Sweep {
         format: Sweep::FORMAT,
         repeat: "schism sweep".to_owned(),
         started: jiff::Timestamp::UNIX_EPOCH,
@@ -104,7 +163,13 @@ fn names_of_the_user_stay_text_in_every_format() {
         configurations: heading(row),
         faults: heading(column),
         cells: vec![cell],
-    };
+    }
+}
+
+#[test]
+fn names_of_the_user_stay_text_in_every_format() {
+    let row = "=1+1,\"<script>|*";
+    let sweep = sweep(row, "@cut;-2");
     let scratch = tempfile::tempdir().unwrap();
     sweep.write(scratch.path()).unwrap();
     let read = |file: &str| std::fs::read_to_string(scratch.path().join(file)).unwrap();

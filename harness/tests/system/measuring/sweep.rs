@@ -17,9 +17,27 @@ rows:
         weak: { policy: lww, n: 3, r: 1, w: 1 }
         strong: { policy: register, n: 3, r: 2, w: 2 }
     workloads:
-      - { workload: { register: { keyspace: weak } }, clients: 30, rate: 150, placement: per-node }
-      - { workload: { register: { keyspace: strong } }, clients: 30, rate: 150, placement: per-node }
+      - { workload: { register: { keyspace: weak } }, clients: 30, rate: 150, arrivals: closed-loop, placement: per-node }
+      - { workload: { register: { keyspace: strong } }, clients: 30, rate: 150, arrivals: closed-loop, placement: per-node }
 "#;
+
+/// A closed loop with long timeouts, whose baseline does not fail on a busy machine.
+const SUITE: &str = r#"
+suite: varied # {{commented}}
+variables: { policy: register, rate: 100 }
+cluster: { nodes: 1, timeout: 20s, keyspaces: { register: { policy: "{{policy}}", n: 1, r: 1, w: 1 } } }
+workloads:
+  - { workload: { register: { keys: 1 } }, clients: 1, rate: "{{rate}}", arrivals: closed-loop, timeout: 30s }
+phases: { warm-up: 500ms, faults: 500ms, recovery: 0s, quiesce: 30s }
+"#;
+
+/// Sweeps `table.yaml` under a partition. A busy machine may fail its baseline, but nothing else.
+fn partition(scratch: &Scratch, runs: &str) {
+    let line = format!("sweep table.yaml --fault cut --lasting 3s --seeds 1 --runs {runs}");
+    let output = scratch.command(&line).output().unwrap();
+    let baseline_fails = String::from_utf8_lossy(&output.stdout).contains("? fails");
+    assert_eq!(output.status.code(), Some(if baseline_fails { 2 } else { 0 }), "{output:?}");
+}
 
 fn result(scratch: &Scratch) -> Sweep {
     serde_json::from_str(&scratch.read("runs/sweep/latest/sweep.json")).unwrap()
@@ -30,7 +48,7 @@ fn result(scratch: &Scratch) -> Sweep {
 fn a_cut_shows_the_choice_between_consistency_and_availability() {
     let scratch = Scratch::new();
     scratch.write("table.yaml", TABLE);
-    scratch.schism("sweep table.yaml --fault cut --lasting 3s --seeds 1", 0);
+    partition(&scratch, "runs/sweep");
     let sweep = result(&scratch);
     let [strong, weak] = &sweep.cells[..] else { panic!("a cell for each keyspace: {sweep:?}") };
     for (cell, is_weak) in [(strong, false), (weak, true)] {
@@ -50,7 +68,7 @@ fn a_cut_shows_the_choice_between_consistency_and_availability() {
     }
 
     scratch.write("table.yaml", &TABLE.replace("r: 2, w: 2", "r: 1, w: 1"));
-    scratch.schism("sweep table.yaml --fault cut --lasting 3s --seeds 1 --runs weaker", 0);
+    partition(&scratch, "weaker");
     let said = scratch.schism("compare runs/sweep/latest weaker/latest", 1);
     let is_lost = |line: &str| {
         line.contains("strong, partition: stale-reads") && line.ends_with("violated more often")
@@ -80,11 +98,31 @@ fn a_printed_table_can_be_run_and_an_interrupted_sweep_leaves_its_page() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn a_suite_with_variables_is_run_varied_and_replayed() {
+    let scratch = Scratch::new();
+    scratch.write("suite.yaml", SUITE);
+    scratch.schism("run suite.yaml", 0);
+    let output = scratch.schism("sweep suite.yaml --vary policy=lww,consensus --seeds 1", 0);
+    assert!(output.contains("Policy: lww, consensus."), "{output}");
+    let cell = result(&scratch).cells.remove(0);
+    assert_eq!(cell.configuration, "policy=lww");
+    let run = format!("runs/sweep/latest/{}", cell.worst_run);
+    assert!(scratch.read(&format!("{run}/plan.yaml")).contains("policy: lww"));
+    std::fs::remove_file(scratch.path("suite.yaml")).unwrap();
+    scratch.schism(&format!("replay {run}"), 0);
+}
+
+#[test]
 fn a_mistake_is_reported_before_the_first_run() {
     let scratch = Scratch::new();
     scratch.write("table.yaml", &TABLE.replace("w: 2", "w: 4"));
     scratch.write("twice.yaml", &(TABLE.to_owned() + &TABLE.replace("rows:", "")));
+    scratch.write("suite.yaml", SUITE);
     for (line, reason) in [
+        ("suite.yaml --vary commented=1,2", "does not use this variable"),
+        ("suite.yaml --vary policy=lww,newest", "with policy=newest: "),
+        ("table.yaml --vary r=1,2", "--vary needs a suite"),
         ("table.yaml", "table.yaml:10:"),
         ("twice.yaml", "duplicate entry"),
         ("table.yaml --r 1", "cannot be used with"),

@@ -45,7 +45,7 @@ rows:
   single:
     about: One node.
     cluster: { nodes: 1, timeout: 20s, keyspaces: { register: { policy: register, n: 1, r: 1, w: 1 } } }
-    workloads: [{ workload: { register: { keys: 1 } }, clients: 2, rate: 100, timeout: 30s }]
+    workloads: [{ workload: { register: { keys: 1 } }, clients: 2, rate: 100, arrivals: closed-loop, timeout: 30s }]
 columns:
   calm: { about: No faults., phases: { warm-up: 1s, faults: 1s, recovery: 0s, quiesce: 30s } }
 ";
