@@ -1,11 +1,13 @@
 //! `schism sweep`: runs configurations under faults, and writes a page from which to choose one.
 
+mod dynamo;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use checker::Verdict;
-use clap::Args;
+use clap::{Args, Subcommand};
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::Run;
@@ -27,6 +29,7 @@ The page shows for each configuration under each fault: observed and predicted p
 availability on each side, latencies and staleness. A run of the bundled store takes about 5 s.
 
 Examples:
+  schism sweep dynamo                                     which R and W, and at what latency?
   schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault partition
   schism sweep --quorum strict,sloppy                     all R and W under four faults
   schism sweep suite.yaml --vary r=1,2,3                  any suite that uses \"{{r}}\"
@@ -41,6 +44,7 @@ unknown, a cell fails even without its fault, or the time limit was reached, 254
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
 #[command(mut_arg("seeds", |it| it.default_value("3")))]
+#[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
 pub(crate) struct SweepArguments {
     /// A suite, or a table of configurations and faults; if omitted, the options below are combined
     #[arg(conflicts_with = "Axes")]
@@ -54,14 +58,32 @@ pub(crate) struct SweepArguments {
     /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
+    /// Print the configurations as a table file, and run nothing
+    #[arg(long, conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
+    print: bool,
+    #[command(flatten)]
+    runner: RunnerOptions,
+    #[command(flatten)]
+    axes: Axes,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(subcommand)]
+    built_in: Option<BuiltIn>,
+}
+
+#[derive(Debug, Subcommand)]
+enum BuiltIn {
+    /// Measure the trade-offs of Dynamo-style quorums, and recommend configurations
+    Dynamo(Box<dynamo::DynamoArguments>),
+}
+
+#[derive(Debug, Args)]
+struct RunnerOptions {
     #[command(flatten)]
     execution: Execution,
     /// First seed, if --seeds is a count [default: 1]
     #[arg(long, value_name = "SEED")]
     first_seed: Option<u64>,
-    /// Print the configurations as a table file, and run nothing
-    #[arg(long, conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
-    print: bool,
     /// Directory for sweeps; each gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs/sweep", conflicts_with = "results")]
     runs: PathBuf,
@@ -74,14 +96,28 @@ pub(crate) struct SweepArguments {
         default_value_t
     )]
     tier: Tier,
-    #[command(flatten)]
-    axes: Axes,
-    #[command(flatten)]
-    result: ResultOptions,
+}
+
+impl RunnerOptions {
+    /// Creates the sweep's directory, and starts its time limit.
+    fn prepare(&self, reporter: &mut Reporter) -> Result<Runner, Failure> {
+        super::profile::warn_about_measurements();
+        let runner = Runner {
+            seeds: self.execution.seeds_from(self.first_seed)?,
+            home: reporter.home(&self.runs)?,
+            executor: self.execution.executor(self.tier)?,
+            repeat: command_line(),
+        };
+        print_error(&format!("the runs are in {}", runner.home.display()));
+        Ok(runner)
+    }
 }
 
 /// Runs all cells, writes the reports, and prints the verdicts.
 pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
+    if let Some(BuiltIn::Dynamo(arguments)) = &arguments.built_in {
+        return dynamo::sweep(arguments);
+    }
     let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     if arguments.print {
         let table = arguments.axes.table().map_err(Failure::usage)?;
@@ -98,14 +134,7 @@ fn run_cells(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let grid = grid(arguments, faults).map_err(Failure::usage)?;
-    super::profile::warn_about_measurements();
-    let runner = Runner {
-        seeds: arguments.execution.seeds_from(arguments.first_seed)?,
-        home: reporter.home(&arguments.runs)?,
-        executor: arguments.execution.executor(arguments.tier)?,
-        repeat: command_line(),
-    };
-    print_error(&format!("the runs are in {}", runner.home.display()));
+    let runner = arguments.runner.prepare(reporter)?;
     let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
     let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
     let verdict = add_cases(reporter, &name, &sweep, &runner.home);
@@ -125,12 +154,7 @@ fn run_cells(
 }
 
 /// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
-pub(super) fn add_cases(
-    reporter: &mut Reporter,
-    name: &str,
-    sweep: &Sweep,
-    home: &Path,
-) -> Verdict {
+fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), COLUMNS.documented(&cell.fault));
         reporter.add(Run {
@@ -145,6 +169,7 @@ pub(super) fn add_cases(
 fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
     let Some(file) = &arguments.file else { return arguments.axes.table()?.compose(faults) };
     let name = file.display().to_string();
+    ensure!(name != "dynamo" || file.exists(), "options must follow `schism sweep dynamo`");
     let text = match Embedded::named(&name) {
         Some(suite) if !file.is_file() => suite.text.to_owned(),
         _ => text_file::read(file).with_context(|| format!("failed to read {name}"))?,

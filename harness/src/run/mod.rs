@@ -42,7 +42,7 @@ pub mod quiesce;
 mod quiet;
 pub mod recorder;
 mod recovery_timer;
-mod rest;
+pub(crate) mod rest;
 mod scaling;
 pub mod seat;
 pub(crate) mod signals;

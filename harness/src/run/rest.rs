@@ -20,7 +20,7 @@ use crate::cluster::tasks::join_all;
 use crate::plan::targets::Capability;
 
 /// How long the replicas must be at rest before the final reads.
-const SETTLE: Duration = Duration::from_millis(500);
+pub(crate) const SETTLE: Duration = Duration::from_millis(500);
 
 /// Waits for the replicas to agree, records whether they do, and returns that.
 pub(super) async fn await_quiescence(

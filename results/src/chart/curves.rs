@@ -65,6 +65,16 @@ impl Axis {
 
 /// Draws `curves`, the last in front.
 pub(crate) fn curves(x: &Axis, y: &Axis, curves: &[Curve]) -> String {
+    draw_curves(x, y, curves).finish()
+}
+
+/// Returns the coordinates of a pair of values.
+pub(super) fn position(x: &Axis, y: &Axis, point: (f64, f64)) -> (f64, f64) {
+    (x.place(point.0, (LEFT, RIGHT)), y.place(point.1, (BOTTOM, TOP)))
+}
+
+/// Returns an unfinished image of the axes and `curves`.
+pub(super) fn draw_curves(x: &Axis, y: &Axis, curves: &[Curve]) -> Svg {
     let mut svg = Svg::sized(WIDTH, HEIGHT, &format!("{} by {}", y.title, x.title));
     let (across, up) = (|it| x.place(it, (LEFT, RIGHT)), |it| y.place(it, (BOTTOM, TOP)));
     for (tick, words) in &y.ticks {
@@ -87,7 +97,7 @@ pub(crate) fn curves(x: &Axis, y: &Axis, curves: &[Curve]) -> String {
             }
         }
     }
-    svg.finish()
+    svg
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 //! faults, availability, latency, repair     its panels
 //! interval  the operations of one witness
 //! cycle     the transactions of a cycle and their dependencies, placed by `ring`
+//! estimates measured points with confidence intervals
 //! curves    small charts of sweeps and benchmarks
 //! spectrum  latency by percentile
 //! ```
@@ -20,6 +21,7 @@
 mod availability;
 mod curves;
 mod cycle;
+mod estimates;
 mod faults;
 mod frame;
 mod interval;
@@ -35,6 +37,7 @@ mod svg;
 
 pub(crate) use curves::{Axis, Curve, curves};
 pub(crate) use cycle::cycle_diagram;
+pub(crate) use estimates::{Estimate, estimates};
 pub(crate) use faults::kind_class;
 pub(crate) use frame::Run;
 pub(crate) use interval::interval_diagram;

@@ -11,6 +11,7 @@
 //! expectations; this module measures and renders.
 
 mod detail;
+pub mod dynamo;
 mod figures;
 mod heat_map;
 mod html;

@@ -10,6 +10,7 @@
 //! its output.
 
 mod axes;
+mod dynamo;
 mod faults;
 mod grid;
 pub(crate) mod matrix;
@@ -30,6 +31,7 @@ use itertools::Itertools as _;
 use results::sweep::{Samples, Sweep};
 
 pub(crate) use self::axes::Axes;
+pub(crate) use self::dynamo::DynamoTable;
 pub(crate) use self::faults::{Fault, Faults};
 pub(crate) use self::grid::{Cell, Grid};
 pub(crate) use self::table::Table;

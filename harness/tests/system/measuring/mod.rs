@@ -2,6 +2,7 @@
 
 mod bench;
 mod browser;
+mod dynamo;
 #[path = "../../../benches/generator/echo.rs"]
 mod echo;
 mod explore;

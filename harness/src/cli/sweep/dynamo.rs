@@ -1,0 +1,85 @@
+//! `schism sweep dynamo`: measures the trade-offs of Dynamo-style quorums on the bundled store.
+
+use checker::Verdict;
+use clap::Args;
+use itertools::Itertools as _;
+use results::Style;
+use results::batch::{Run, Scope};
+use results::sweep::dynamo::Tradeoffs;
+
+use super::{RunnerOptions, add_cases};
+use crate::cli::execution::conclude;
+use crate::cli::result::{Reporter, ResultOptions};
+use crate::cli::{Failure, print_error, say, style};
+use crate::trials::sweep::{DynamoTable, Measurements};
+
+/// The name under which the cases are reported.
+const SUITE: &str = "dynamo";
+
+const EXAMPLES: &str = "\
+The page shows who is served during faults, latency against staleness, how soon reads are fresh,
+and what a shopping cart loses. Each seed takes about two minutes.
+
+Examples:
+  schism sweep dynamo
+  schism sweep dynamo --delay 1ms --tail 2ms              faster links
+  schism sweep dynamo --fault partition --seeds 1         a first look
+
+Exit codes: 0 the measurements are complete, 1 a property that theory guarantees was violated,
+2 a property is unknown, or runs or samples are missing, 254 wrong usage,
+255 the harness failed or was interrupted.";
+
+/// Arguments of `schism sweep dynamo`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
+#[command(mut_arg("seeds", |it| it.default_value("2")))]
+pub(super) struct DynamoArguments {
+    #[command(flatten)]
+    runner: RunnerOptions,
+    #[command(flatten)]
+    table: DynamoTable,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+pub(super) fn sweep(arguments: &DynamoArguments) -> Result<u8, Failure> {
+    arguments.result.report("sweep", |reporter| measure(arguments, reporter))
+}
+
+fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let (setup, grid) = arguments.table.compose().map_err(Failure::usage)?;
+    let runner = arguments.runner.prepare(reporter)?;
+    let home = &runner.home;
+    print_error("runs include weak configurations, so most are expected to be invalid");
+    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
+    if sweep.runs == 0 {
+        return conclude(Verdict::Unknown, ended);
+    }
+    let verdict = add_cases(reporter, SUITE, &sweep, home);
+    let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, home).map_err(Failure::harness)?;
+    tradeoffs.write(&sweep, &samples, home).map_err(Failure::harness)?;
+    let gaps = tradeoffs.gaps();
+    let completeness = if gaps.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+    reporter.add(Run {
+        message: gaps.join(" "),
+        ..reporter.case(SUITE, "recommendations", completeness)
+    });
+    let scope = condense(runner.executor.scope());
+    reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
+    let page = home.join("report.html");
+    say(&format!(
+        "\n{}\n{}Report  {}",
+        tradeoffs.text(style()),
+        scope.text(style()),
+        page.display()
+    ))?;
+    conclude(verdict.max(completeness), ended)
+}
+
+/// Names each check and each unchecked subject once, instead of for each of some thirty keyspaces.
+fn condense(mut scope: Scope) -> Scope {
+    let before = |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
+    scope.checked = scope.checked.iter().map(|it| before(" (", it)).unique().collect();
+    scope.not_checked = scope.not_checked.into_iter().unique_by(|it| before(": ", it)).collect();
+    scope
+}
