@@ -109,6 +109,17 @@ pub(super) fn draft(mut survey: Survey, own_client: &str) -> Result<Draft> {
         load =
             format!("{{ workload: {{ {workload}: {{}} }}, clients: 6, rate: 100, timeout: 2s }}");
     }
+    let mut text = cluster_text(&survey)?;
+    let partitions = if survey.project.nodes().len() > 1 { PARTITIONS } else { "" };
+    write!(
+        text,
+        "{client}workloads:\n  - {load}\n{PHASES}\nfaults: # `schism faults` lists all\n{partitions}{PROCESS_FAULTS}"
+    )?;
+    Ok(Draft { text, needs_client })
+}
+
+/// Returns the start of a suite: its name, and its target without a client.
+pub(super) fn cluster_text(survey: &Survey) -> Result<String> {
     let options = &survey.options;
     let mut text = format!(
         "suite: {}\ncluster:\n  target:\n    compose:\n      file: {}\n",
@@ -130,12 +141,7 @@ pub(super) fn draft(mut survey: Survey, own_client: &str) -> Result<Draft> {
             )?;
         }
     }
-    let partitions = if survey.project.nodes().len() > 1 { PARTITIONS } else { "" };
-    write!(
-        text,
-        "{client}workloads:\n  - {load}\n{PHASES}\nfaults: # `schism faults` lists all\n{partitions}{PROCESS_FAULTS}"
-    )?;
-    Ok(Draft { text, needs_client })
+    Ok(text)
 }
 
 fn built_in_client(target: &str) -> Option<String> {

@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use super::{Arguments, help};
 
 /// Every other command must take the options of a result.
-const WITHOUT_VERDICT: &str = "adapter artifact bugs bundle completions doctor faults init logs man marks node scale \
+const WITHOUT_VERDICT: &str = "adapter artifact bugs bundle completions ctl doctor exec faults init logs man marks node scale \
     schema serve store suites targets workloads";
 
 /// Returns the visible commands below `parent` at any depth.

@@ -40,6 +40,11 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
 /// *Requires*: a single-threaded process.
 pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     prepare(plan)?;
+    enter_prepared(plan, tier)
+}
+
+/// Does the part of [`enter`] that follows [`prepare`].
+pub(super) fn enter_prepared(plan: &Plan, tier: Tier) -> Result<String, Failure> {
     let hosts = &plan.suite.cluster.hosts;
     let ground = if hosts.is_empty() {
         tier.enter()

@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 use clap::Command;
 
 /// All visible commands, the most used first.
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 8] = [
     ("Run tests", &["run", "check", "explore", "swarm", "crash-points", "merge"]),
     ("Get started", &["init", "demo", "suites", "targets", "workloads", "faults", "doctor"]),
+    ("Break a cluster by hand", &["up", "ctl", "exec"]),
     ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle", "report", "serve"]),
     ("Measure", &["bench", "sweep", "compare", "marks"]),
     ("Use the bundled store", &["node", "store", "scale"]),

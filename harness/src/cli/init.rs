@@ -47,6 +47,9 @@ pub(crate) struct InitArguments {
     /// Write a suite for the services of this Compose file, without an example server
     #[arg(long, value_name = "FILE", conflicts_with = "tutorial")]
     compose: Option<String>,
+    /// Write only conftest.py, with a pytest fixture that injects faults under `schism up`
+    #[arg(long, conflicts_with_all = ["tutorial", "compose", "client"])]
+    pytest: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
@@ -98,6 +101,16 @@ impl Language {
 /// Writes the project, and prints the next steps.
 pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     let (directory, client) = (&arguments.directory, arguments.client.template());
+    if arguments.pytest {
+        write_files(directory, &[("conftest.py", template!("conftest.py"))])
+            .map_err(Failure::usage)?;
+        say(&format!(
+            "Created {} with the fixture `cluster`.\nRun your tests: {}schism up TARGET -- pytest",
+            directory.join("conftest.py").display(),
+            enter(directory)
+        ))?;
+        return Ok(0);
+    }
     if let Some(file) = &arguments.compose {
         return say(&write_compose_suite(file, directory, &client).map_err(Failure::usage)?)
             .map(|()| 0);

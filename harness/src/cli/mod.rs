@@ -31,6 +31,7 @@ mod init;
 mod input;
 mod invocation;
 mod keyspace;
+mod live;
 mod logs;
 mod manual;
 mod marks;
@@ -92,6 +93,12 @@ enum Command {
     Run(run::RunArguments),
     /// Create a suite, client and CI workflow for your own server
     Init(init::InitArguments),
+    /// Start a cluster, and run a shell or a command in its network
+    Up(live::UpArguments),
+    /// Inject and heal faults in a running cluster, or inspect it
+    Ctl(live::CtlArguments),
+    /// Run a command in the network of a running cluster
+    Exec(live::ExecArguments),
     /// Merge results into one JUnit file and summary
     Merge(batch::MergeArguments),
     /// Show a stale read: weak quorums during a partition
@@ -249,6 +256,9 @@ fn run_command_line() -> u8 {
             batch::merge(&arguments).inspect_err(github::publish_failure)
         }
         Some(Command::Init(arguments)) => init::init(&arguments),
+        Some(Command::Up(arguments)) => live::up(&arguments),
+        Some(Command::Ctl(arguments)) => live::ctl(&arguments),
+        Some(Command::Exec(arguments)) => live::exec(&arguments),
         Some(Command::Demo(arguments)) => run::demo(&arguments),
         Some(Command::Explore(arguments) | Command::Swarm(arguments)) => {
             explore::explore(&arguments)

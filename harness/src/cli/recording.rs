@@ -152,7 +152,7 @@ pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let tier = if arguments.relays { Tier::Relays } else { Tier::Namespaces };
     let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
     let mut ending =
-        run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()));
+        run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()), None);
     // They may read files that the run has written, which exist only here.
     if ending.origin.is_some() && !judge::commands(&plan).is_empty() {
         let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;

@@ -28,6 +28,7 @@ use super::{
 use crate::cluster::tasks::{block_on, spawn, spawn_blocking};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
+use crate::run::control::Session;
 use crate::run::progress::Progress;
 use crate::run::signals::{Interrupted, interrupted};
 use crate::run::status_line;
@@ -125,12 +126,16 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let result =
         execute(&plan, &directory, arguments.tier, arguments.record, &repeat, arguments.judge);
     let status = reporter.add_run(directory.path(), source);
-    // Known failures can make the status of an invalid run better than its verdict.
-    result.map(|code| match status {
+    result.map(|code| with_known_failures(code, status))
+}
+
+/// Returns the exit code of a run. Known failures can make the status of an invalid run better than its verdict.
+pub(super) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
+    match status {
         Some(Status::Known) => exit_code(Verdict::Valid),
         Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),
         _ => code,
-    })
+    }
 }
 
 /// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.
@@ -190,7 +195,7 @@ pub(super) fn execute(
     }
     let network_mode = ground::enter(plan, tier)?;
     let progress = Progress::new(plan.faults.len());
-    let ending = run_cluster(plan, directory, network_mode, &progress);
+    let ending = run_cluster(plan, directory, network_mode, &progress, None);
     check_run(plan, directory, &ending, repeat, judge, Some(progress))
 }
 
@@ -200,8 +205,9 @@ pub(super) fn run_cluster(
     directory: &RunDirectory,
     network_mode: String,
     progress: &Arc<Progress>,
+    session: Option<&Session>,
 ) -> Ending {
-    let error = until_signal(record(plan, directory, progress)).err();
+    let error = until_signal(record(plan, directory, progress, session)).err();
     Ending {
         network_mode,
         command_findings: None,
@@ -302,9 +308,10 @@ async fn record(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &Arc<Progress>,
+    session: Option<&Session>,
 ) -> anyhow::Result<()> {
     let shown = spawn(Arc::clone(progress).show());
-    let done = crate::run::run(plan, directory, progress).await;
+    let done = crate::run::run_with(plan, directory, progress, session).await;
     shown.abort();
     done
 }

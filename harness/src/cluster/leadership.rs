@@ -41,7 +41,7 @@ async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Durat
 #[derive(Default)]
 pub(crate) struct LeaderQuery {
     task: JoinSet<(Standings, Instant)>,
-    has_been_answered: bool,
+    pub(crate) has_been_answered: bool,
     /// All nodes that claimed to lead in the last answer.
     pub(crate) leaders: Vec<String>,
 }
@@ -115,6 +115,14 @@ impl Cluster {
         self.nodes.len() > 1
             && !blocks_clients
             && self.plan.suite.cluster.supports(Capability::Leader)
+    }
+
+    /// Returns the nodes that claimed to lead when they last answered.
+    pub(crate) fn last_known_leaders(&self) -> impl Iterator<Item = &String> {
+        self.nodes
+            .iter()
+            .filter(|(name, node)| node.probe.journal.leads(name))
+            .map(|(name, _)| name)
     }
 
     /// Records leader changes until the result is dropped.

@@ -10,7 +10,7 @@ use sandbox::network::nftables::Firewall;
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
 use super::network::{Carriage, Dropped, Network};
-use crate::plan::fault::Impaired;
+use crate::plan::fault::{Act, Impaired};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::suite::Suite;
@@ -173,6 +173,14 @@ impl Links {
             total.dropped += link.overflowed + link.cut + link.lost;
         }
         Ok(total)
+    }
+
+    /// Refuses a fault that this network cannot produce.
+    pub(crate) fn check_support(&self, act: &Act) -> Result<()> {
+        match self.network {
+            Network::Relays(_) => super::network::check_on_relays(act, "the fault"),
+            _ => Ok(()),
+        }
     }
 
     fn apply_partitions(&mut self) -> Result<()> {

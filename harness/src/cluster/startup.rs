@@ -11,7 +11,7 @@ use results::RunDirectory;
 use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
 use tokio::time::{Instant, sleep};
-use workloads::Driver;
+use workloads::{Driver, Speaks};
 
 use super::hosts::NodeCall;
 use super::instance::{Instance, LOG, Request, disk_of, own_program, write_file};
@@ -27,6 +27,9 @@ use crate::plan::targets::{DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, f
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
+
+/// The client port of the bundled store under `schism up`, so that `redis-cli -h n1` finds it.
+const REDIS_PORT: u16 = 6379;
 
 impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
@@ -244,7 +247,13 @@ impl Cluster {
         let target = plan.suite.cluster.database();
         let group = |node: &str| self.groups.iter().find(|it| it.contains(node));
         let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
+        let serves_redis_cli = plan.live_scenario().is_some()
+            && !target.is_sandboxed()
+            && target.protocol() == Some(Speaks::Schism);
         let address = |node: &str| match self.links.network {
+            Network::Namespaces(_) if serves_redis_cli => {
+                (self.links.network.ip(node), REDIS_PORT).into()
+            }
             Network::Relays(_) => self.links.network.client(node),
             _ => (self.links.network.ip(node), port(node)).into(),
         };

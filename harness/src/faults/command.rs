@@ -304,6 +304,15 @@ impl FaultAction for Command {
         Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
     }
 
+    fn progress(&self) -> FaultProgress {
+        let lasts = self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
+        match self.stage {
+            Stage::Running | Stage::Confirming => FaultProgress::Applying,
+            Stage::Active if lasts => FaultProgress::Active,
+            _ => FaultProgress::Complete,
+        }
+    }
+
     fn is_over(&self) -> bool {
         self.stage == Stage::Over
     }

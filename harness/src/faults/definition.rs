@@ -83,6 +83,11 @@ pub(super) trait Fault {
         false
     }
 
+    /// Returns the build of the server that the act starts, if it names one.
+    fn program(_: &Self::Act) -> Option<&str> {
+        None
+    }
+
     /// Returns what the network must be able to do to packets.
     fn impairment(_: &Self::Act) -> Option<&Impairment> {
         None
@@ -122,6 +127,8 @@ pub(super) enum Selects {
     Several,
     /// Any nodes, but no `at-once`.
     One(&'static str),
+    /// Several nodes in a way of its own, so no `at-once`.
+    Together(&'static str),
     /// One node that is not a member.
     Spare,
     /// Neither `nodes` nor `at-once`.
@@ -140,7 +147,11 @@ impl Selects {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
             Selects::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
-            Selects::Nothing(why) | Selects::One(why) if !spec.at_once.is_one() => ("at-once", why),
+            Selects::Nothing(why) | Selects::One(why) | Selects::Together(why)
+                if !spec.at_once.is_one() =>
+            {
+                ("at-once", why)
+            }
             Selects::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
             Selects::Spare if selects_member => {
                 ("nodes", "selects a member, but only a spare node can join")

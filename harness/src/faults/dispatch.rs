@@ -17,7 +17,7 @@ use crate::plan::fault::Pace;
 use crate::plan::fault::links;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
-use crate::plan::scenario::ScenarioStep;
+use crate::plan::scenario::{ScenarioAct, ScenarioStep};
 use crate::plan::suite::known_nodes;
 use crate::run::fault::Execution;
 
@@ -41,6 +41,7 @@ impl AnyFault for Act {
     fn has(&self, tag: Tag) -> bool {
         let steps = if let Self::Scenario(it) = self { &it.steps[..] } else { &[] };
         has_tag(self.kind(), steps, tag)
+            || matches!(self, Self::Scenario(it) if it.is_prepared_for(tag))
     }
 
     fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
@@ -136,6 +137,18 @@ impl FaultAct for Act {
 
     fn records_disk(&self) -> bool {
         dispatch!(self, |act| F::records_disk(act))
+    }
+
+    fn program(&self) -> Option<&str> {
+        dispatch!(self, |act| F::program(act))
+    }
+
+    fn scenario(&self) -> Option<&ScenarioAct> {
+        if let Self::Scenario(act) = self { Some(act) } else { None }
+    }
+
+    fn scenario_mut(&mut self) -> Option<&mut ScenarioAct> {
+        if let Self::Scenario(act) = self { Some(act) } else { None }
     }
 
     fn links(&self) -> Option<&Grudge> {

@@ -91,6 +91,10 @@ impl FaultAction for OnDisk {
         Ok(healed)
     }
 
+    fn progress(&self) -> FaultProgress {
+        self.action.progress()
+    }
+
     fn is_over(&self) -> bool {
         self.action.is_over()
     }

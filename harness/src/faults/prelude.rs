@@ -16,5 +16,5 @@ pub(super) use crate::plan::shuffled;
 pub(super) use crate::plan::suite::{Mistake, Step, Suite, lacks};
 pub(super) use crate::plan::targets::Capability;
 pub(super) use crate::run::fault::{
-    Evidence, Executable, FaultAction, FaultContext, Healed, NOT_RUNNING, millis,
+    Evidence, Executable, FaultAction, FaultContext, FaultProgress, Healed, NOT_RUNNING, millis,
 };

@@ -162,6 +162,16 @@ pub(crate) struct Registered {
 }
 
 impl Registered {
+    /// Whether it affects only one of its `nodes`, unless it has `at-once`.
+    pub(crate) fn chooses_one_node(&self) -> bool {
+        !matches!(self.selects, Selects::Together(_))
+    }
+
+    pub(crate) fn has_option(&self, key: &str) -> bool {
+        let schema = (self.schema)(&mut SchemaGenerator::default());
+        schema.get("properties").is_some_and(|it| it.get(key).is_some())
+    }
+
     pub(super) const fn of<F: Fault>() -> Registered {
         Registered {
             name: F::MANUAL.kind,

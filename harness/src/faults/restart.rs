@@ -76,8 +76,9 @@ impl Fault for RollingRestart {
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
     };
-    const SELECTS: Selects =
-        Selects::One("has no effect, because a rolling restart takes one node after the other");
+    const SELECTS: Selects = Selects::Together(
+        "has no effect, because a rolling restart takes one node after the other",
+    );
     const NODES: &str = "Affects only these; default: all. The seed chooses the order.";
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
@@ -116,6 +117,10 @@ impl Fault for RollingRestart {
 
     fn draws_around_leader(_: &RestartSpec) -> bool {
         false
+    }
+
+    fn program(act: &Restart) -> Option<&str> {
+        act.program.as_deref()
     }
 
     fn describe(act: &Restart) -> String {
@@ -234,6 +239,14 @@ impl FaultAction for RollingRestart {
         self.executables.insert(last.node.clone(), executables.join(", "));
         cx.evidence.note_each("executables", &self.executables);
         self.restart_next(&mut cx).await
+    }
+
+    fn progress(&self) -> FaultProgress {
+        if self.left.is_empty() && self.stopping.is_none() {
+            FaultProgress::Complete
+        } else {
+            FaultProgress::Applying
+        }
     }
 
     /// Restarts no further node.

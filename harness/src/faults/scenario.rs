@@ -55,6 +55,7 @@ impl ScenarioSpec {
             repeat: self.repeat,
             timeout: self.timeout,
             round: None,
+            live_tags: None,
             steps: self.steps().to_vec(),
         }
     }

@@ -42,7 +42,7 @@ impl Fault for SwapDisks {
     };
     const REQUIRES: &[Capability] = &[Capability::DiskIdentity];
     const SELECTS: Selects =
-        Selects::One("has no effect, because exactly two nodes swap their disks");
+        Selects::Together("has no effect, because exactly two nodes swap their disks");
     const NODES: &str = "Two of these, or a single one and any other; default: any two.";
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
     const OFFERS: &[Offer] = &[("swapped disks", 1, "at: 1s, lasting: 500ms")];

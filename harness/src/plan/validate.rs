@@ -10,6 +10,7 @@ use super::Plan;
 use crate::plan::configuration;
 use crate::plan::fault::AnyFault;
 use crate::plan::schedule::PlannedFault;
+use crate::plan::suite::validate::validate_with_optional_workloads;
 use crate::plan::suite::{Mistake, known_nodes, roles, steps};
 
 /// Limits the number of connections, because each copy has its own.
@@ -17,7 +18,7 @@ const COPIES_MAX: u32 = 1000;
 
 /// Returns the first mistake found, in the order of the file.
 pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
-    crate::plan::suite::validate(&plan.suite).map_err(|mistake| mistake.below("suite"))?;
+    validate_with_optional_workloads(&plan.suite).map_err(|mistake| mistake.below("suite"))?;
     clients(plan)?;
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {

@@ -51,6 +51,9 @@ impl<'r> Conductor<'r> {
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
+        if plan.suite.workloads.is_empty() {
+            return supervisor.record_crashes();
+        }
         if !containers.has_load_ended(supervisor) {
             await_answers(supervisor, &mut timer, &generators).await?;
         }

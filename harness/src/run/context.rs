@@ -5,6 +5,7 @@ use checker::notes::Phase;
 use results::RunDirectory;
 
 use super::clients::Clients;
+use super::control::Session;
 use super::evidence::service_log::ServiceLog;
 use super::progress::Progress;
 use super::recorder::Recorder;
@@ -19,6 +20,8 @@ pub(super) struct RunContext<'r> {
     pub(super) progress: &'r Progress,
     pub(super) recorder: &'r Recorder,
     pub(super) service: &'r ServiceLog,
+    /// The source of the faults, if they are not planned.
+    pub(super) session: Option<&'r Session>,
 }
 
 impl RunContext<'_> {

@@ -216,7 +216,10 @@ impl FinalPhase<'_, '_> {
     /// messages until TCP retransmits, which can take as long again.
     fn attempt_times(&self) -> [Instant; 4] {
         let partitions = self.run.plan.faults.iter().filter(|it| it.act.has(Tag::BlocksClients));
-        let backoff = TCP_BACKOFF_MAX.min(partitions.map(|it| it.lasting).sum());
+        let is_unplanned = self.run.session.is_some_and(|it| it.has_started(Tag::BlocksClients));
+        let blocked =
+            if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
+        let backoff = TCP_BACKOFF_MAX.min(blocked);
         let (start, limit) = (Instant::now(), self.run.plan.suite.phases.quiesce + backoff);
         [Duration::ZERO, limit / 16, limit / 4, limit].map(|delay| start + delay)
     }

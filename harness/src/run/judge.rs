@@ -54,6 +54,9 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         // An exit on a crash state is a failed recovery, which "no node exited" would contradict.
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
+    if plan.suite.workloads.is_empty() {
+        findings.retain(|it| it.verdict != checker::Verdict::Valid);
+    }
     findings.extend(evidence::assess(plan, history));
     findings
 }

@@ -19,6 +19,7 @@ pub mod clock;
 mod conductor;
 mod container_workloads;
 mod context;
+pub(crate) mod control;
 pub(crate) mod drain;
 pub(crate) mod evidence;
 mod failover;
@@ -29,6 +30,7 @@ mod final_phase;
 pub mod final_reads;
 pub mod judge;
 mod leader_changes;
+mod live;
 mod local_reads;
 pub(crate) mod log_patterns;
 mod machine_load;
@@ -66,6 +68,7 @@ use crate::run::clock::Clock;
 use crate::run::conductor::Conductor;
 use crate::run::container_workloads::ContainerWorkloads;
 use crate::run::context::RunContext;
+use crate::run::control::Session;
 use crate::run::evidence::service_log::ServiceLog;
 use crate::run::progress::Progress;
 use crate::run::quiesce::quiesce;
@@ -78,6 +81,16 @@ const LARGE_MEGABYTES: u64 = 100;
 
 /// Executes `plan`, and leaves its history and logs in `directory`.
 pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
+    run_with(plan, directory, progress, None).await
+}
+
+/// Executes `plan`. With a `session`, the steps of its scenario arrive on a socket.
+pub(crate) async fn run_with(
+    plan: &Plan,
+    directory: &RunDirectory,
+    progress: &Progress,
+    session: Option<&Session>,
+) -> Result<()> {
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
     let journal = Journal::create(
@@ -93,7 +106,7 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
         // A lost host takes its node along, which must not be reported as a silent node.
         biased;
         loss = cluster.lost_host() => Err(loss),
-        done = conduct(plan, directory, progress, cluster, &journal) => done,
+        done = conduct(plan, directory, progress, cluster, &journal, session) => done,
     };
     captures.finish(progress);
     result
@@ -106,6 +119,7 @@ async fn conduct(
     progress: &Progress,
     mut cluster: Cluster,
     journal: &Journal,
+    session: Option<&Session>,
 ) -> Result<()> {
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
@@ -126,6 +140,7 @@ async fn conduct(
         progress,
         recorder: &recorder,
         service: &service,
+        session,
     };
     let mut conductor = Conductor::new(run, cluster, journal);
     conductor.execute_phases(&containers).await?;

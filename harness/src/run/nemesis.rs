@@ -30,6 +30,7 @@ use checker::{FaultWindow, Kind, Note};
 use tokio::time::{Instant, sleep};
 
 use self::recording::{describe, describe_request, given_up};
+pub(super) use self::scenario::live::LiveScenario;
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::tasks::JoinHandle;
@@ -70,7 +71,10 @@ pub struct Nemesis {
     is_failing_over: bool,
     /// Further evidence of the faults that scenarios have started, by number.
     step_notes: BTreeMap<u64, Note>,
-    has_seen_crash: bool,
+    /// The nodes that have exited unexpectedly.
+    pub(super) crashed_nodes: BTreeSet<String>,
+    /// The evidence of the faults that have ended without an effect, by number.
+    ineffective: BTreeMap<u64, Note>,
     /// How many operations had succeeded at the last corruption of a file.
     served_before_corruption: u64,
 }
@@ -127,7 +131,8 @@ impl Nemesis {
             unplanned_faults: 0,
             is_failing_over: false,
             step_notes: BTreeMap::new(),
-            has_seen_crash: false,
+            crashed_nodes: BTreeSet::new(),
+            ineffective: BTreeMap::new(),
             served_before_corruption: 0,
         }
     }
@@ -163,14 +168,14 @@ impl Nemesis {
 
     /// Whether a crash was recorded, which makes the run invalid.
     pub(crate) fn has_seen_crash(&self) -> bool {
-        self.has_seen_crash
+        !self.crashed_nodes.is_empty()
     }
 
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
     pub fn crashed(&mut self, crash: &crate::cluster::Crash) -> Result<()> {
         self.recorder.note(&Crash::from(crash))?;
-        self.has_seen_crash = true;
+        self.crashed_nodes.insert(crash.node.clone());
         let fell = |_: &u64, it: &mut ActiveFault| {
             it.wiped().is_none() && it.started.contains(&crash.node)
         };
@@ -340,7 +345,10 @@ impl Nemesis {
     }
 
     /// Records the end of a fault with all its evidence.
-    fn ended(&self, state: &ActiveFault) -> Result<()> {
+    fn ended(&mut self, state: &ActiveFault) -> Result<()> {
+        if !state.evidence.shows_effect() {
+            self.ineffective.insert(state.fault.fault, state.evidence.notes().clone());
+        }
         self.record_end(&state.fault, &state.evidence)
     }
 }

@@ -13,13 +13,14 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// Shows the progress of a run to the user.
 pub struct Progress {
     start: Instant,
-    planned_faults: usize,
+    planned_faults: Option<usize>,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
     phase: String,
+    is_hidden: bool,
     faults: usize,
     recorder: Option<Recorder>,
     last: Option<(Instant, u64)>,
@@ -28,6 +29,11 @@ struct State {
 impl Progress {
     /// Creates the display for a run with `planned_faults` faults.
     pub fn new(planned_faults: usize) -> Arc<Progress> {
+        Progress::counting(Some(planned_faults))
+    }
+
+    /// Creates the display for a run whose faults may not be known in advance.
+    pub(crate) fn counting(planned_faults: Option<usize>) -> Arc<Progress> {
         Arc::new(Progress { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 
@@ -73,13 +79,27 @@ impl Progress {
         status_line::print_above(&format!("note: {text}"));
     }
 
+    pub(super) fn warn(&self, text: &str) {
+        self.done();
+        status_line::print_above(&format!("warning: {}", results::printable::for_log(text, false)));
+    }
+
+    /// Hides the line while another program uses the terminal.
+    pub(super) fn set_hidden(&self, is_hidden: bool) {
+        self.lock().is_hidden = is_hidden;
+        self.done();
+    }
+
     /// Clears the progress line.
     pub fn done(&self) {
         status_line::clear();
     }
 
     fn update(&self, silence: Duration) {
-        status_line::update(silence, || self.lock().line(self.start, self.planned_faults));
+        let mut state = self.lock();
+        if !state.is_hidden {
+            status_line::update(silence, || state.line(self.start, self.planned_faults));
+        }
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, State> {
@@ -94,7 +114,7 @@ fn completed(tally: &Tally) -> u64 {
 
 impl State {
     /// Returns the line: `  4.2 s  faults    812 ops/s  3 of 9 faults`.
-    fn line(&mut self, start: Instant, planned_faults: usize) -> String {
+    fn line(&mut self, start: Instant, planned_faults: Option<usize>) -> String {
         let now = Instant::now();
         let total = self.recorder.as_ref().map_or(0, |recorder| completed(&recorder.tally()));
         let (since, before) = self.last.unwrap_or((start, 0));
@@ -102,9 +122,11 @@ impl State {
         let rate = if seconds > 0.0 { total.saturating_sub(before) as f64 / seconds } else { 0.0 };
         self.last = Some((now, total));
         let elapsed = now.duration_since(start).as_secs_f64();
+        let faults = planned_faults.map(|planned| format!("  {} of {planned} faults", self.faults));
         format!(
-            "{elapsed:6.1} s  {:<12} {rate:8.0} ops/s {total:9} operations  {} of {planned_faults} faults",
-            self.phase, self.faults
+            "{elapsed:6.1} s  {:<12} {rate:8.0} ops/s {total:9} operations{}",
+            self.phase,
+            faults.unwrap_or_default()
         )
     }
 }

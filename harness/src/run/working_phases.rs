@@ -11,9 +11,11 @@ use checker::Budget;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::context::RunContext;
+use super::control::Session;
 use super::evidence::recovery_phase::Recovery;
 use super::evidence::warm_up::WarmUp;
 use super::leader_changes::LeaderChanges;
+use super::live::Controller;
 use super::machine_load::MachineLoad;
 use super::open_loops::OpenLoops;
 use super::quiet::QuietPeriods;
@@ -131,6 +133,7 @@ impl<'r> Work<'_, 'r> {
         if self.run.plan.faults.is_empty()
             || !self.run.plan.script.is_empty()
             || !suite.expects_recovery()
+            || suite.workloads.is_empty()
         {
             return Ok(true);
         }
@@ -203,6 +206,7 @@ impl<'r> Work<'_, 'r> {
                 }
                 self.run.phase(phase.name())
             }
+            Step::Begin(_) if let Some(session) = self.run.session => self.serve(session).await,
             Step::Begin(number) => {
                 let fault = self.planned(number)?;
                 if self.quiet.admit(fault)? {
@@ -220,6 +224,17 @@ impl<'r> Work<'_, 'r> {
                 self.supervisor.nemesis.end(&mut self.supervisor.cluster, number).await
             }
         }
+    }
+
+    /// Takes steps from the control socket until the session ends. The timeline stands still meanwhile.
+    async fn serve(&mut self, session: &Session) -> Result<()> {
+        let position = self.position();
+        let mut controller = Controller::start(session, self.supervisor)?;
+        while Box::pin(controller.serve(self.supervisor, GLANCE)).await? {
+            self.poll().await?;
+        }
+        self.delay = self.start.elapsed().saturating_sub(position);
+        Ok(())
     }
 
     fn planned(&self, number: u64) -> Result<&'r PlannedFault> {

@@ -23,6 +23,7 @@ mod hosts;
 mod jepsen;
 mod leftovers;
 mod library;
+mod live;
 mod manual;
 mod measuring;
 mod pipelines;

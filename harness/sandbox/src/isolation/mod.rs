@@ -27,6 +27,7 @@
 //!
 //! Source: namespaces(7), `pid_namespaces(7)`, `user_namespaces(7)`, prctl(2).
 
+pub mod attach;
 pub mod container;
 pub mod exec;
 pub mod fork_setup;

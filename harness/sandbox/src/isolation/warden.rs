@@ -66,7 +66,7 @@ fn watched() -> SigSet {
 
 /// Forks. Returns the child's id in the parent, and `None` in the child.
 #[expect(unsafe_code, reason = "fork(2)")]
-fn fork_single_threaded() -> nix::Result<Option<Pid>> {
+pub(super) fn fork_single_threaded() -> nix::Result<Option<Pid>> {
     // SAFETY: the process has one thread (checked by `enter`), so the child's memory is consistent:
     // no lock is held by a thread that does not exist in the child.
     match unsafe { fork() }? {
@@ -131,7 +131,7 @@ fn supervise(ward: Pid) -> WaitStatus {
 
 /// Reaps every child that has ended, because one SIGCHLD may stand for several. Returns how `ward`
 /// ended if it is among them.
-fn reap(ward: Pid) -> Option<WaitStatus> {
+pub(super) fn reap(ward: Pid) -> Option<WaitStatus> {
     let mut ended = None;
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {

@@ -9,6 +9,11 @@ use crate::isolation::{self, new_root};
 /// Adds `lines` to `/etc/hosts`, as the processes of this run see that file.
 pub fn publish(lines: &str) -> Result<()> {
     ensure!(isolation::inside().is_some(), "this process has no mount namespace of its own");
+    mount_hosts(lines)
+}
+
+/// Adds `lines` to `/etc/hosts`. *Requires* a mount namespace that does not propagate to the machine.
+pub(crate) fn mount_hosts(lines: &str) -> Result<()> {
     let known = fs::read_to_string("/etc/hosts").unwrap_or_default();
     if known.starts_with(lines) {
         return Ok(());

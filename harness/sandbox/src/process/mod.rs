@@ -27,7 +27,7 @@ mod shutdown;
 pub mod spawner;
 mod stop_signal;
 mod thread_waits;
-mod tree;
+pub(crate) mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -18,7 +18,7 @@ struct Entry {
 }
 
 /// Returns the processes below `top`, parents before their children.
-pub(super) fn below(top: Pid) -> io::Result<Vec<Pid>> {
+pub(crate) fn below(top: Pid) -> io::Result<Vec<Pid>> {
     let depth = ids(&fs::read_to_string("/proc/self/status")?).len();
     let number = |name: &str| name.parse::<i32>().ok();
     let mut entries = BTreeMap::new();

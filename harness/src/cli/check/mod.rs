@@ -334,6 +334,15 @@ pub(super) fn render(
             .context("failed to write the report")
             .map_err(Failure::harness)?;
     status_line::clear();
+    if plan.suite.workloads.is_empty() && summary.verdict != Verdict::Invalid {
+        let report = directory.report_html();
+        say(&format!(
+            "Not checked: no workload ran.\n\nReport  {}\nRepeat  {}",
+            report.display(),
+            info.repeat
+        ))?;
+        return Ok(summary.verdict);
+    }
     let render =
         if arguments.verbose { results::verdict_text } else { results::brief_verdict_text };
     say(&render(&summary, findings, &directory.report_html(), style()))?;

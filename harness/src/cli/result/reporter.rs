@@ -34,6 +34,8 @@ pub(crate) struct Reporter {
     pub(crate) collected: Option<Collected>,
     /// The Markdown report of the last run that was added.
     run_report: Option<String>,
+    /// Replaces the exit code of the result, for a command that passes on that of a user's program.
+    pub(crate) exit_code: Option<u8>,
 }
 
 impl Reporter {
@@ -57,6 +59,7 @@ impl Reporter {
             is_silent,
             recorder,
             run_report: None,
+            exit_code: None,
             collected: None,
         })
     }
@@ -140,7 +143,7 @@ impl Reporter {
 
     /// Adds the run in `directory`, if it was checked. `source` is its suite or plan, as the user named it.
     ///
-    /// Known failures apply only to `schism run`. Commands that reproduce a failure report its verdict.
+    /// Known failures apply only to `run` and `up`. Commands that reproduce a failure report its verdict.
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
         let (summary, findings) = (!self.is_silent).then(|| read_results(directory))??;
         let info = &summary.run;
@@ -154,7 +157,7 @@ impl Reporter {
             ..Run::new(&info.suite, info.seed, status, &info.repeat)
         };
         run.explain(&summary, &findings);
-        if self.command == "run" {
+        if matches!(self.command.as_str(), "run" | "up") {
             run.apply_known_failures(&summary, &findings);
         }
         let status = run.status;
@@ -176,6 +179,7 @@ impl Reporter {
         };
         // What the command has printed and written is then not its result.
         let is_overruled = ended.as_ref().is_ok_and(|&own| own != code);
+        let code = self.exit_code.filter(|_| ended.is_ok()).unwrap_or(code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
         if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
             // An empty directory must not keep the corrected command out.

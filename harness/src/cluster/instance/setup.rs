@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
+use nix::unistd::{AccessFlags, access};
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
 use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
@@ -137,6 +138,16 @@ impl Instance {
             (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
             _ => Ok(()),
         }
+    }
+
+    /// Returns an error unless the node could restart with `program`.
+    pub(crate) fn check_program(&self, program: &Path) -> Result<()> {
+        ensure_installed(program, self.rootfs.as_ref(), "Name the path of a build")?;
+        let can_run = |path: PathBuf| path.is_file() && access(&path, AccessFlags::X_OK).is_ok();
+        let is_executable =
+            self.rootfs.is_some() || find_program(program.as_os_str()).is_some_and(can_run);
+        ensure!(is_executable, "{} is not executable", program.display());
+        Ok(())
     }
 
     fn pass_options(&mut self) {

@@ -20,9 +20,9 @@ pub use sandbox::network::{fabric, relays};
 
 use crate::cluster::hosts::{Agent, Hosts};
 use crate::plan::Plan;
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultAct;
 use crate::plan::fault::Tag;
+use crate::plan::fault::{Act, AnyFault};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
@@ -41,6 +41,17 @@ pub(crate) const PEER_PORT: u16 = 7001;
 pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
     let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
     suite.cluster.database().ports().into_iter().chain(of_groups).unique().collect()
+}
+
+/// Refuses a fault that relays cannot produce. The error calls it `name`.
+pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
+    ensure!(
+        !act.has(Tag::NeedsNamespaces),
+        "`{}` needs network namespaces, not relays; see `schism doctor`",
+        act.kind()
+    );
+    let visible = act.impairment().map(relays::require_visible).transpose();
+    visible.map(drop).with_context(|| format!("{name} would have no effect"))
 }
 
 fn interfaces(suite: &Suite) -> Vec<Interface> {
@@ -105,15 +116,7 @@ impl Network {
             visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for fault in &plan.faults {
-            ensure!(
-                !fault.act.has(Tag::NeedsNamespaces),
-                "`{}` needs network namespaces, not relays; see `schism doctor`",
-                fault.act.kind()
-            );
-            if let Some(how) = fault.act.impairment() {
-                let visible = relays::require_visible(how);
-                visible.with_context(|| format!("fault {} would have no effect", fault.fault))?;
-            }
+            check_on_relays(&fault.act, &format!("fault {}", fault.fault))?;
         }
         Ok(Network::Relays(Relays::build(&nodes, seed)?))
     }

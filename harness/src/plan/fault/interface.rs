@@ -2,7 +2,7 @@
 
 use rand::rngs::ChaCha8Rng;
 
-use super::{Act, Membership, Pace, ProcessSpec, Scene, TimedAct};
+use super::{Act, Membership, Pace, ProcessSpec, ScenarioAct, Scene, TimedAct};
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
@@ -52,6 +52,13 @@ pub(crate) trait FaultAct: AnyFault {
 
     /// Whether it needs a recording of the file operations.
     fn records_disk(&self) -> bool;
+
+    /// Returns the build of the server that it starts, if it names one.
+    fn program(&self) -> Option<&str>;
+
+    fn scenario(&self) -> Option<&ScenarioAct>;
+
+    fn scenario_mut(&mut self) -> Option<&mut ScenarioAct>;
 
     fn links(&self) -> Option<&Grudge>;
 

@@ -56,6 +56,14 @@ impl<'a> Selector<'a> {
     }
 }
 
+/// Whether the nodes of `word` depend on who leads.
+pub(crate) fn refers_to_leader(word: &str) -> bool {
+    matches!(
+        Selector::parse(word).state(),
+        Some(State::Leader | State::Follower | State::Followers)
+    )
+}
+
 /// Returns the first role that `words` name as in `leader:ROLE`.
 pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
     words.iter().find_map(|word| match Selector::parse(word) {
@@ -82,6 +90,8 @@ pub(crate) struct Bindings {
     /// How many nodes at the end of `order` are in roles that have another leader.
     pub(crate) led_by_others: usize,
     pub(crate) new_leader: Option<String>,
+    /// All nodes that led at the last `await: leader`. A sharded cluster has several.
+    pub(crate) leaders: Vec<String>,
 }
 
 impl Bindings {
@@ -95,6 +105,11 @@ impl Bindings {
 
     pub(crate) fn followers(&self) -> &[String] {
         self.order.get(1..self.order.len() - self.led_by_others).unwrap_or_default()
+    }
+
+    /// Returns the nodes that can become the new leader.
+    pub(crate) fn successors(&self) -> Vec<String> {
+        self.followers().iter().filter(|it| !self.leaders.contains(it)).cloned().collect()
     }
 
     /// Returns the nodes that `words` select, each once.

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{AnyFault, FaultSpec, Tag};
+use crate::plan::fault::selector::{Bindings, refers_to_leader};
+use crate::plan::fault::{AnyFault, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window};
 use crate::plan::suite::{Mistake, Suite};
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
@@ -62,6 +63,30 @@ impl Serialize for FaultStep {
 }
 
 impl FaultStep {
+    pub(crate) fn set_label(&mut self, label: String) {
+        for keys in self.written.values_mut() {
+            keys.insert("as".to_owned(), json!(label));
+        }
+        self.label = label;
+    }
+
+    /// Draws the acts with the nodes of one round.
+    pub(crate) fn draw(
+        &self,
+        bindings: &Bindings,
+        suite: &Suite,
+        rng: &mut ChaCha8Rng,
+    ) -> Result<Vec<TimedAct>, Mistake> {
+        let spec = self.bind(bindings, suite)?;
+        let window = Window {
+            at: suite.phases.warm_up,
+            lasting: spec.pace().lasting,
+            after_operations: None,
+        };
+        let follows_leader = self.spec.selector_words().iter().any(|it| refers_to_leader(it));
+        Ok(spec.draw(&Scene { suite, planned: &[], window, follows_leader }, rng))
+    }
+
     /// Returns the validated fault with the nodes of one round.
     pub(crate) fn bind(&self, bindings: &Bindings, suite: &Suite) -> Result<FaultSpec, Mistake> {
         let kind = self.spec.kind();

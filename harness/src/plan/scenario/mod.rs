@@ -4,6 +4,7 @@
 //! The run binds the names to nodes at the start of each round.
 
 mod fault_step;
+pub(crate) mod live;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -16,9 +17,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::fault_step::FaultStep;
-pub(crate) use self::validate::validate;
+pub(crate) use self::validate::{validate, validate_step};
 use crate::plan::fault::AnyFault;
-use crate::plan::fault::selector::{self, Bindings, Selector, State};
+use crate::plan::fault::selector::{self, Bindings};
 use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
 use crate::plan::suite::{Mistake, Suite};
@@ -51,6 +52,15 @@ pub struct ScenarioAct {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) round: Option<usize>,
     pub(crate) steps: Vec<ScenarioStep>,
+    /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
+    #[serde(skip)]
+    pub(crate) live_tags: Option<Vec<Tag>>,
+}
+
+impl ScenarioAct {
+    pub(crate) fn is_prepared_for(&self, tag: Tag) -> bool {
+        self.live_tags.as_ref().is_some_and(|it| it.contains(&tag))
+    }
 }
 
 /// One step of a scenario.
@@ -85,10 +95,14 @@ pub(crate) enum ScenarioStep {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) enum Trigger {
+    /// There is a leader. `leader`, `follower` and `others` are bound again.
+    Leader,
     /// A node other than `leader` is the leader. It becomes `new-leader`.
     NewLeader,
     /// All stopped faults are over: their nodes answer, and their commands have ended.
     Recovery,
+    /// All members are healthy and connected. Without a workload, their replicas are also equal.
+    Convergence,
     /// One of these nodes is not running.
     Exit(Selection),
     /// A node logs a line that matches a regular expression.
@@ -160,14 +174,8 @@ impl ScenarioStep {
 
     /// Whether a round can only begin once the leader is known.
     pub(crate) fn needs_leader(&self) -> bool {
-        let refers_to_leader = |word: &String| {
-            matches!(
-                Selector::parse(word).state(),
-                Some(State::Leader | State::Follower | State::Followers)
-            )
-        };
-        *self == ScenarioStep::Await(Trigger::NewLeader)
-            || self.selector_words().iter().any(refers_to_leader)
+        matches!(self, ScenarioStep::Await(Trigger::Leader | Trigger::NewLeader))
+            || self.selector_words().iter().any(|it| selector::refers_to_leader(it))
     }
 
     fn selection(&self) -> Option<&Selection> {
@@ -185,8 +193,10 @@ impl ScenarioStep {
     }
 }
 
-/// Returns the bindings of `steps` among `nodes`, with the first possible node as the leader.
+/// Returns the bindings of `steps` among `nodes`, with the first possible node as the leader. They hold until the
+/// next `await: leader`.
 pub(crate) fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
-    let words: Vec<_> = steps.iter().flat_map(ScenarioStep::selector_words).collect();
+    let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
+    let words: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
     Bindings::new(nodes, &words, suite)
 }

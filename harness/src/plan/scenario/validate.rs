@@ -19,6 +19,10 @@ pub(crate) fn validate(
         let at = steps!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
             .map_err(|it| Mistake { path: [&at[..], &it.path].concat(), ..it })?;
+        if *step == ScenarioStep::Await(Trigger::Leader) {
+            let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
+            bindings = Bindings { new_leader: bindings.new_leader, ..fresh };
+        }
         // A kill has its effect at once, but a pause or a partition needs time.
         if let Some(fault) =
             step.fault().filter(|it| it.spec.has(Tag::CausesTimeouts) && !it.has_duration)
@@ -35,7 +39,8 @@ pub(crate) fn validate(
     Ok(())
 }
 
-fn validate_step<'s>(
+/// Checks one step. `active` has the labels of the faults that it may stop.
+pub(crate) fn validate_step<'s>(
     step: &'s ScenarioStep,
     bindings: &mut Bindings,
     active: &mut Vec<&'s str>,

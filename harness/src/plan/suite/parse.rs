@@ -1,7 +1,8 @@
 //! Turns the text of a suite into a valid [`Suite`], with its secrets and variables filled in.
 
+use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
-use super::{Suite, SuiteError, known_failures, validate};
+use super::{Mistake, Suite, SuiteError, known_failures, validate};
 use crate::plan::references;
 
 /// Returns `text` without the byte order mark that some editors put before it.
@@ -18,6 +19,22 @@ impl Suite {
 
     /// Parses and validates `text`, with `values` in place of the defaults of its variables.
     pub(crate) fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
+        Suite::parse_checked(name, text, values, validate)
+    }
+
+    pub(crate) fn parse_with_optional_workloads(
+        name: &str,
+        text: &str,
+    ) -> Result<Suite, SuiteError> {
+        Suite::parse_checked(name, text, &Values::new(), validate_with_optional_workloads)
+    }
+
+    fn parse_checked(
+        name: &str,
+        text: &str,
+        values: &Values,
+        validate: fn(&Suite) -> Result<(), Mistake>,
+    ) -> Result<Suite, SuiteError> {
         let text = references::resolve(without_mark(text), yaml::BYTES_MAX);
         let text = &*variables::expand(name, &text, values)?;
         let mut suite: Suite =

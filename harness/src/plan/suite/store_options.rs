@@ -119,6 +119,19 @@ pub(crate) fn warnings(text: &str, cluster: &ClusterSpec) -> Vec<String> {
     warnings.collect()
 }
 
+/// Returns a suite as YAML, without the defaults of store options that would cause [`warnings`].
+pub(crate) fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
+    let text = crate::plan::references::to_yaml(suite)?;
+    if suite.cluster.supports(Capability::Keyspaces) {
+        return Ok(text);
+    }
+    let mut document: serde_yaml::Value = serde_yaml::from_str(&text)?;
+    if let Some(cluster) = document["cluster"].as_mapping_mut() {
+        cluster.retain(|key, _| !matches!(key.as_str(), Some("sync" | "timeout" | "keyspaces")));
+    }
+    serde_yaml::to_string(&document)
+}
+
 /// Returns the `path` of a store option with `target.schism` in it, if `text` spells it so.
 pub(super) fn as_written(text: &str, path: &[Step]) -> Option<Vec<Step>> {
     let key = path.iter().position(|step| *step == "cluster".into())? + 1;

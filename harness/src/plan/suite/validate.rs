@@ -73,6 +73,18 @@ pub(crate) use steps;
 
 /// Returns the first mistake found, in the order of the file.
 pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
+    if suite.workloads.is_empty() {
+        validate_cluster(suite)?;
+        return Err(Mistake::at(
+            steps!["workloads"],
+            "without a workload there is nothing to check",
+        ));
+    }
+    validate_with_optional_workloads(suite)
+}
+
+/// Validates the suite of a plan or of `schism up`. A run without a workload is never valid.
+pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mistake> {
     validate_cluster(suite)?;
     workloads(suite)?;
     phases(suite)?;
@@ -174,12 +186,6 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
 }
 
 fn workloads(suite: &Suite) -> Result<(), Mistake> {
-    if suite.workloads.is_empty() {
-        return Err(Mistake::at(
-            steps!["workloads"],
-            "without a workload there is nothing to check",
-        ));
-    }
     let mut taken = BTreeSet::new();
     for (index, load) in suite.workloads.iter().enumerate() {
         let spec = &load.workload;

@@ -34,6 +34,10 @@ pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
+    if plan.suite.workloads.is_empty() {
+        let summary = "no workload ran, so there is no history to check".to_owned();
+        return vec![finding("activity", Verdict::Unknown, summary)];
+    }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));

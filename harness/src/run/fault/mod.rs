@@ -32,6 +32,11 @@ pub(crate) trait FaultAction: Send + 'static {
     fn is_over(&self) -> bool {
         true
     }
+    /// Returns how far the fault has got before it is healed.
+    fn progress(&self) -> FaultProgress {
+        FaultProgress::Active
+    }
+
     /// Measures the nodes that [`heal`](FaultAction::heal) started, once all of them are back.
     async fn measure(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
@@ -42,6 +47,17 @@ pub(crate) trait FaultAction: Send + 'static {
     fn give_up(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
+}
+
+/// How far an injected fault has got.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FaultProgress {
+    /// It is still on its way to its effect.
+    Applying,
+    /// Its effect lasts until it is healed.
+    Active,
+    /// It has done its work, and has nothing to undo.
+    Complete,
 }
 
 /// How the nemesis carries out a planned fault.

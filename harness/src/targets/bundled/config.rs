@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
+
 use crate::plan::Plan;
 use crate::plan::configuration::Site;
 use crate::plan::suite::{ClusterSpec, Suite};
@@ -52,6 +54,12 @@ pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
 /// Returns the settings of keys without a keyspace, which a suite cannot change. With the store's own, `r: 1` and
 /// `w: 1`, the members would refuse every node that brings a second data centre.
 fn default_keyspace(plan: &Plan) -> store::Keyspace {
+    // Under `schism up`, a key without a prefix should behave like the cluster's other keys.
+    if plan.live_scenario().is_some()
+        && let Ok(shared) = plan.suite.cluster.keyspaces.values().all_equal_value()
+    {
+        return shared.clone();
+    }
     let usual = store::Keyspace::default();
     if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
         return usual;

@@ -1,5 +1,7 @@
 //! Runs scenarios. The nemesis treats each fault that a step starts like a planned one.
 
+mod convergence;
+pub(super) mod live;
 mod round;
 mod trigger;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
@@ -12,17 +13,17 @@ use tokio::time::Instant;
 
 use super::RoundContext;
 use super::trigger::Listener;
+use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultAct;
-use crate::plan::fault::FaultOptions;
 use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, Scene, Tag, TimedAct, Window};
+use crate::plan::fault::{Act, Tag, TimedAct};
 use crate::plan::scenario::{self, FaultStep, ScenarioAct, ScenarioStep, Trigger};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::seed::Seed;
 use crate::plan::shuffled;
-use crate::plan::suite::Mistake;
+use crate::plan::suite::{Mistake, Suite};
 use crate::run::nemesis::Nemesis;
 
 pub(super) enum RoundState {
@@ -46,11 +47,11 @@ pub(super) struct Round {
     /// The index of the scenario among the suite's faults.
     entry: usize,
     number: usize,
-    act: Arc<ScenarioAct>,
+    pub(super) act: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
     /// Empty until the round has begun.
-    bindings: Bindings,
+    pub(super) bindings: Bindings,
     leader: LeaderQuery,
     /// The index of the current step, and when that began.
     step: usize,
@@ -58,18 +59,18 @@ pub(super) struct Round {
     /// The share of its time that a current `sleep-up-to` takes.
     sleep_share: f64,
     listener: Option<Listener>,
-    faults: Vec<StepFault>,
+    pub(super) faults: Vec<StepFault>,
     /// The faults that a step or their duration has ended.
-    stopped: Vec<u64>,
+    pub(super) stopped: Vec<u64>,
 }
 
 /// A fault that a step has drawn. Its times count from `drawn_at`.
-struct StepFault {
+pub(super) struct StepFault {
     step: usize,
-    source: FaultStep,
-    planned: PlannedFault,
+    pub(super) source: FaultStep,
+    pub(super) planned: PlannedFault,
     drawn_at: Instant,
-    has_begun: bool,
+    pub(super) has_begun: bool,
 }
 
 impl Round {
@@ -103,10 +104,7 @@ impl Round {
         let act = self.act.clone();
         while let Some(step) = act.steps.get(self.step) {
             match self.take(step, cx).await {
-                Ok(true) => {
-                    (self.step, self.since, self.sleep_share) =
-                        (self.step + 1, Instant::now(), self.rng.random());
-                }
+                Ok(true) => self.next_step(),
                 Ok(false) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
@@ -119,6 +117,16 @@ impl Round {
         }
         let is_pending = self.faults.iter().any(|it| it.source.has_duration);
         Ok(if is_pending { RoundState::Waiting } else { RoundState::Completed })
+    }
+
+    pub(super) fn next_step(&mut self) {
+        self.step += 1;
+        self.since = Instant::now();
+        self.sleep_share = self.rng.random();
+    }
+
+    pub(super) fn steps_mut(&mut self) -> &mut Vec<ScenarioStep> {
+        &mut Arc::make_mut(&mut self.act).steps
     }
 
     /// Heals the remaining faults, the latest first, and resumes all clients.
@@ -156,27 +164,45 @@ impl Round {
         if !cx.nemesis.recovering.is_empty() || !cx.nemesis.claimed().is_empty() {
             return false;
         }
-        let mut members = self.shuffled_nodes.clone();
-        members.retain(|node| !cx.cluster.is_spare(node));
-        let mut bindings = scenario::bindings(&self.act.steps, members, &cx.cluster.plan.suite);
-        if self.act.steps.iter().any(ScenarioStep::needs_leader) {
-            let Ok(leader) = self.leader.poll(cx.cluster, &bindings.order) else { return false };
-            let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
-            let is_led_by_other = |node: &String| {
-                !role(node).contains(&leader)
-                    && self.leader.leaders.iter().any(|it| role(node).contains(it))
-            };
-            bindings.order.sort_by_key(|it| {
-                (is_led_by_other(it), !role(it).contains(&leader), *it != leader)
-            });
-            bindings.led_by_others = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
+        let mut bindings = self.members(&self.act.steps, cx.cluster);
+        if self.act.steps.iter().any(ScenarioStep::needs_leader)
+            && put_leader_first(&mut bindings, &mut self.leader, cx).is_err()
+        {
+            return false;
         }
         (self.bindings, self.since) = (bindings, Instant::now());
         !self.bindings.order.is_empty()
     }
 
+    /// Returns the bindings of `steps` among the current members, in the round's random order.
+    pub(super) fn members(&self, steps: &[ScenarioStep], cluster: &Cluster) -> Bindings {
+        let mut members = self.shuffled_nodes.clone();
+        members.retain(|node| !cluster.is_spare(node));
+        scenario::bindings(steps, members, &cluster.plan.suite)
+    }
+
+    /// Returns the bindings of `steps` around the current leader, or why `query` has found none yet.
+    pub(super) fn rebound(
+        &self,
+        steps: &[ScenarioStep],
+        query: &mut LeaderQuery,
+        cx: &RoundContext<'_>,
+    ) -> Result<Bindings, &'static str> {
+        let mut bindings = self.members(steps, cx.cluster);
+        put_leader_first(&mut bindings, query, cx)?;
+        let new_leader = self.bindings.new_leader.clone();
+        // The leader of another shard may have been too slow for this query, and must not count as a new one.
+        let leaders =
+            query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect();
+        Ok(Bindings { new_leader, leaders, ..bindings })
+    }
+
     /// Works on `step`, and returns whether it is done.
-    async fn take(&mut self, step: &ScenarioStep, cx: &mut RoundContext<'_>) -> Result<bool> {
+    pub(super) async fn take(
+        &mut self,
+        step: &ScenarioStep,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<bool> {
         self.listen(cx)?;
         let suite = &cx.cluster.plan.clone().suite;
         match step {
@@ -226,7 +252,8 @@ impl Round {
     fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let next = self.act.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
-            && (distance == 0 || !matches!(trigger, Trigger::Operations { .. }))
+            && (distance == 0
+                || !matches!(trigger, Trigger::Operations { .. } | Trigger::Convergence))
         {
             self.listener = Listener::start(trigger, &self.bindings, cx)?;
         }
@@ -235,13 +262,38 @@ impl Round {
 
     fn has_happened(&mut self, trigger: &Trigger, cx: &mut RoundContext<'_>) -> Result<bool> {
         if let Some(listener) = &mut self.listener {
-            return listener.has_fired(cx.cluster);
+            return listener.has_fired(cx);
+        }
+        if *trigger == Trigger::Leader {
+            let mut query = std::mem::take(&mut self.leader);
+            let bindings = self.rebound(&self.act.steps[self.step + 1..], &mut query, cx);
+            self.leader = query;
+            return Ok(bindings.map(|it| self.bindings = it).is_ok());
         }
         if *trigger == Trigger::NewLeader {
-            self.bindings.new_leader = self.leader.poll(cx.cluster, self.bindings.followers()).ok();
+            self.bindings.new_leader =
+                self.leader.poll(cx.cluster, &self.bindings.successors()).ok();
             return Ok(self.bindings.new_leader.is_some());
         }
         Ok(!self.stopped.iter().any(|fault| cx.nemesis.recovering.contains_key(fault)))
+    }
+
+    /// Returns the acts that `source` will draw after so many other steps, without consuming random numbers.
+    pub(super) fn preview(
+        &mut self,
+        source: &FaultStep,
+        bindings: &Bindings,
+        steps_before: usize,
+        suite: &Suite,
+    ) -> Result<Vec<Act>, Mistake> {
+        let position = self.rng.get_word_pos();
+        for _ in 0..steps_before {
+            let _sleep_share: f64 = self.rng.random();
+        }
+        let acts = source.draw(bindings, suite, &mut self.rng);
+        self.rng.set_word_pos(position);
+        let acts: Vec<_> = acts?.into_iter().map(|it| it.act).collect();
+        if acts.is_empty() { Err(Mistake::at(&[], "no node was free")) } else { Ok(acts) }
     }
 
     fn draw(
@@ -249,15 +301,7 @@ impl Round {
         source: &FaultStep,
         cx: &mut RoundContext<'_>,
     ) -> Result<(), ImpossibleStep> {
-        let suite = &cx.cluster.plan.clone().suite;
-        let spec = source.bind(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-        let window = Window {
-            at: suite.phases.warm_up,
-            lasting: spec.pace().lasting,
-            after_operations: None,
-        };
-        let follows_leader = self.act.steps[self.step].needs_leader();
-        let acts = spec.draw(&Scene { suite, planned: &[], window, follows_leader }, &mut self.rng);
+        let acts = source.draw(&self.bindings, &cx.cluster.plan.suite, &mut self.rng)?;
         if acts.is_empty()
             || acts
                 .iter()
@@ -293,7 +337,7 @@ impl Round {
         Ok(())
     }
 
-    async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+    pub(super) async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
         for fault in
             self.faults.iter_mut().filter(|it| cx.nemesis.delay(it.planned.fault).is_some())
@@ -329,8 +373,27 @@ impl Round {
     }
 }
 
+/// Orders the nodes for the selectors: the leader, its followers with those that faults hold last, and other roles.
+fn put_leader_first(
+    bindings: &mut Bindings,
+    query: &mut LeaderQuery,
+    cx: &RoundContext<'_>,
+) -> Result<(), &'static str> {
+    let leader = query.poll(cx.cluster, &bindings.order)?;
+    let held = cx.nemesis.held();
+    let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
+    let is_led_by_other = |node: &String| {
+        !role(node).contains(&leader) && query.leaders.iter().any(|it| role(node).contains(it))
+    };
+    bindings.order.sort_by_key(|it| {
+        (is_led_by_other(it), !role(it).contains(&leader), *it != leader, held.contains(it))
+    });
+    bindings.led_by_others = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
+    Ok(())
+}
+
 /// Whether both faults need control of the same process.
-fn conflict(one: &Act, other: &Act) -> bool {
+pub(super) fn conflict(one: &Act, other: &Act) -> bool {
     let can_share = one.has(Tag::SharesNodes) && other.has(Tag::SharesNodes);
     !can_share && one.holds().iter().any(|node| other.holds().contains(node))
 }

@@ -10,6 +10,7 @@ use logs::Watcher;
 use regex_lite::Regex;
 
 use super::RoundContext;
+use super::convergence::ConvergenceQuery;
 use super::round::ImpossibleStep;
 use crate::cluster::Cluster;
 use crate::plan::fault::FilePattern;
@@ -19,6 +20,7 @@ use crate::run::recorder::Observer;
 
 /// Listens for one event on some nodes.
 pub(super) enum Listener {
+    Convergence(ConvergenceQuery),
     Exit(Vec<String>),
     Log(Vec<Watcher>),
     File { pattern: FilePattern, nodes: Vec<String>, before: u64 },
@@ -36,7 +38,8 @@ impl Listener {
             selection.nodes(bindings, &cx.cluster.plan.suite).map_err(ImpossibleStep::from)
         };
         Ok(Some(match trigger {
-            Trigger::NewLeader | Trigger::Recovery => return Ok(None),
+            Trigger::Leader | Trigger::NewLeader | Trigger::Recovery => return Ok(None),
+            Trigger::Convergence => Listener::Convergence(ConvergenceQuery::default()),
             Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {
                 let pattern = Regex::new(pattern)?;
@@ -63,12 +66,13 @@ impl Listener {
         }))
     }
 
-    pub(super) fn has_fired(&mut self, cluster: &mut Cluster) -> Result<bool> {
+    pub(super) fn has_fired(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
         Ok(match self {
-            Listener::Exit(nodes) => nodes.iter().any(|node| !cluster.is_running(node)),
+            Listener::Convergence(query) => query.poll(cx),
+            Listener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),
             Listener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
             Listener::File { pattern, nodes, before } => {
-                count_file_operations(cluster, nodes, pattern)? > *before
+                count_file_operations(cx.cluster, nodes, pattern)? > *before
             }
             Listener::Operations(countdown) => {
                 countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining == 0

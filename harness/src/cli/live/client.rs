@@ -1,0 +1,83 @@
+//! Finds a running cluster, and calls it through its control socket.
+
+use std::io::{BufRead, BufReader, Write};
+use std::os::unix::net::UnixStream;
+
+use anyhow::{Context, Result, anyhow, bail};
+use clap::Args;
+
+use super::sockets::{SocketDirectory, parse_name};
+use crate::cli::Failure;
+use crate::run::control::{Answer, Attachment, CallError, PROTOCOL_VERSION, Reply, Request};
+
+pub(super) const CLUSTER_VARIABLE: &str = "SCHISM_CLUSTER";
+/// The exit code of a call that was right, but has timed out or failed.
+const CALL_FAILED: u8 = 1;
+
+#[derive(Debug, Args)]
+pub(super) struct ClusterOption {
+    /// Name of the cluster; default: the one that this command runs in, or the only one
+    #[arg(long, value_name = "NAME", value_parser = parse_name)]
+    cluster: Option<String>,
+}
+
+impl ClusterOption {
+    pub(super) fn find(&self) -> Result<Client> {
+        let sockets = SocketDirectory::open()?;
+        let running = sockets.running()?;
+        let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_VARIABLE).ok());
+        let name = match (wanted, &running[..]) {
+            (_, []) => bail!("no cluster is running; start one with `schism up`"),
+            (Some(name), _) if running.contains(&name) => name,
+            (Some(name), _) => {
+                bail!("no cluster named {name} is running, only {}", running.join(", "))
+            }
+            (None, [only]) => only.clone(),
+            (None, _) => bail!(
+                "several clusters are running; choose one with --cluster: {}",
+                running.join(", ")
+            ),
+        };
+        Ok(Client { sockets, name })
+    }
+}
+
+pub(super) struct Client {
+    pub(super) sockets: SocketDirectory,
+    pub(super) name: String,
+}
+
+impl Client {
+    pub(super) fn call(&self, request: &Request) -> Result<Answer, Failure> {
+        self.receive(&self.send(request)?)
+    }
+
+    /// Returns the connection on which the reply will arrive, once the cluster is ready.
+    pub(super) fn send(&self, request: &Request) -> Result<UnixStream, Failure> {
+        let request = serde_json::to_string(request).map_err(Failure::harness)?;
+        let sent = self.sockets.connect(&self.name).and_then(|mut stream| {
+            stream.write_all(format!("{PROTOCOL_VERSION} {request}\n").as_bytes()).map(|()| stream)
+        });
+        sent.with_context(|| format!("failed to call the cluster {}", self.name))
+            .map_err(Failure::harness)
+    }
+
+    pub(super) fn receive(&self, connection: &UnixStream) -> Result<Answer, Failure> {
+        let Some(Ok(line)) = BufReader::new(connection).lines().next() else {
+            return Err(Failure::harness(anyhow!("the cluster {} has stopped", self.name)));
+        };
+        let reply: Reply = serde_json::from_str(&line).map_err(Failure::harness)?;
+        reply.map_err(|error| match error {
+            CallError::Refused(_) => Failure::usage(error),
+            CallError::Failed(_) => Failure { code: CALL_FAILED, error: error.into() },
+        })
+    }
+
+    /// Receives the reply to [`Request::Attach`].
+    pub(super) fn receive_attachment(
+        &self,
+        connection: &UnixStream,
+    ) -> Result<Attachment, Failure> {
+        serde_json::from_value(self.receive(connection)?.json).map_err(Failure::harness)
+    }
+}

@@ -1,0 +1,114 @@
+//! `schism ctl`: makes one call to a running cluster.
+
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::{Duration, Instant};
+
+use anyhow::anyhow;
+use clap::Args;
+use serde_json::json;
+
+use super::client::{Client, ClusterOption};
+use super::steps;
+use crate::cli::console::print_data;
+use crate::cli::result::Output;
+use crate::cli::{Failure, without_repeated_causes};
+use crate::plan::words::duration_or_seconds;
+use crate::run::control::{Answer, Request, StepRequest};
+use crate::run::status_line;
+
+const CALLS: &str = "\
+Calls:
+  status                    Nodes, leaders and active faults
+  show KEY                  The replicas of a key in the bundled store
+  partition GROUP...        Partition groups from each other, or one from the rest
+  FAULT [NODES] [KEY=VALUE] Inject a fault of `schism faults` until it is healed
+  start YAML                Inject a fault, written as in a scenario
+  heal [LABEL|KIND|NODE]    Heal faults, by default all, and wait for their nodes
+  await EVENT               leader, new-leader, recovery, convergence, exit NODES,
+                            log REGEX, operations COUNT, or file PATTERN
+  pause-clients NODES       Pause the workload's clients; resume-clients undoes it
+
+Examples:
+  schism ctl partition n1,n2 n3,n4,n5
+  schism ctl kill leader && schism ctl await new-leader
+  schism ctl impair n1 how.delay=50ms lasting=10s
+
+Exit codes: 0 done, 1 timed out or failed, 254 refused, 255 the cluster has stopped.";
+
+/// Arguments of `schism ctl`
+#[derive(Debug, Args)]
+#[command(after_help = CALLS, arg_required_else_help = true)]
+pub(crate) struct CtlArguments {
+    /// A call from the list below, or the name of a fault
+    call: String,
+    /// Its nodes, separated by commas, and its options as KEY=VALUE
+    arguments: Vec<String>,
+    #[command(flatten)]
+    cluster: ClusterOption,
+    /// How long the call may wait for a leader, a recovery or an event
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = duration_or_seconds)]
+    timeout: Duration,
+    /// Do not wait for restarted nodes, admin commands and membership changes
+    #[arg(long)]
+    no_wait: bool,
+    /// What to print: text (default) or json
+    #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true)]
+    output: Option<Output>,
+    /// Short for --output json
+    #[arg(long, conflicts_with = "output")]
+    json: bool,
+}
+
+pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
+    let result = with_progress(&|| call(arguments));
+    let is_json = arguments.json || arguments.output.unwrap_or_default() != Output::Text;
+    match &result {
+        Ok(answer) if is_json => print_data(&answer.json.to_string())?,
+        Ok(answer) if !answer.text.is_empty() => print_data(&answer.text)?,
+        Err(failure) if is_json => {
+            print_data(&json!({ "error": without_repeated_causes(&failure.error) }).to_string())?;
+        }
+        _ => {}
+    }
+    result.map(|_| 0)
+}
+
+fn call(arguments: &CtlArguments) -> Result<Answer, Failure> {
+    let client = arguments.cluster.find().map_err(Failure::usage)?;
+    let request = match (arguments.call.as_str(), &arguments.arguments[..]) {
+        ("status", []) => Request::Status,
+        ("status", _) => return Err(Failure::usage(anyhow!("`status` takes no arguments"))),
+        ("show", [key]) => Request::Show { key: key.clone() },
+        ("show", _) => return Err(Failure::usage(anyhow!("`show` takes one key"))),
+        (call, words) => Request::Step(StepRequest {
+            step: steps::parse(call, words, &node_names(&client)?).map_err(Failure::usage)?,
+            timeout: arguments.timeout,
+            waits: !arguments.no_wait,
+        }),
+    };
+    client.call(&request)
+}
+
+fn node_names(client: &Client) -> Result<Vec<String>, Failure> {
+    let attachment = client.receive_attachment(&client.send(&Request::Attach)?)?;
+    Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
+}
+
+/// Shows the elapsed time while `work` takes long.
+fn with_progress(work: &dyn Fn() -> Result<Answer, Failure>) -> Result<Answer, Failure> {
+    const LOG_INTERVAL: Duration = Duration::from_secs(15);
+    let start = Instant::now();
+    std::thread::scope(|scope| {
+        let (_running, finished) = channel::<()>();
+        scope.spawn(move || {
+            while finished.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
+                let seconds = start.elapsed().as_secs();
+                status_line::update(LOG_INTERVAL, || {
+                    format!("waiting for the cluster: {seconds} s")
+                });
+            }
+            status_line::clear();
+        });
+        work()
+    })
+}

@@ -1,0 +1,84 @@
+//! `schism exec`: runs a command in the network of a running cluster. `schism up` runs its own in the same way.
+
+use std::env;
+use std::ffi::OsString;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+use std::process::Command;
+
+use clap::Args;
+use itertools::Itertools as _;
+use sandbox::clock::find_program;
+use sandbox::isolation::attach;
+
+use super::client::{CLUSTER_VARIABLE, Client, ClusterOption};
+use super::sockets::DIRECTORY_VARIABLE;
+use crate::cli::Failure;
+use crate::run::control::{Attachment, Request};
+
+/// Arguments of `schism exec`
+#[derive(Debug, Args)]
+#[command(after_help = "The exit code is the command's. It is killed when the cluster stops.\n\n\
+    Example:\n  schism exec -- redis-cli -h n3")]
+pub(crate) struct ExecArguments {
+    #[command(flatten)]
+    cluster: ClusterOption,
+    /// The program and its arguments; default: your shell
+    #[arg(trailing_var_arg = true)]
+    command: Vec<OsString>,
+}
+
+pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
+    let client = arguments.cluster.find().map_err(Failure::usage)?;
+    let connection = client.send(&Request::Attach)?;
+    let attachment = client.receive_attachment(&connection)?;
+    run_attached(&mut command_or_shell(&arguments.command), &client, &attachment, &connection)
+}
+
+pub(super) fn command_or_shell(words: &[OsString]) -> Command {
+    let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());
+    let mut command = Command::new(words.first().cloned().unwrap_or_else(shell));
+    command.args(words.iter().skip(1));
+    command
+}
+
+/// Runs `command` until it exits or `connection` closes, and returns its exit code.
+pub(super) fn run_attached(
+    command: &mut Command,
+    client: &Client,
+    attachment: &Attachment,
+    connection: &UnixStream,
+) -> Result<u8, Failure> {
+    command.env(CLUSTER_VARIABLE, &client.name).env(DIRECTORY_VARIABLE, &client.sockets.path);
+    command.envs(path_with_this_program().map(|path| ("PATH", path)));
+    set_node_variables(command, attachment);
+    attach::run(command, attachment.network.as_ref(), connection.as_fd()).map_err(Failure::harness)
+}
+
+fn set_node_variables(command: &mut Command, attachment: &Attachment) {
+    let Attachment { nodes, serving, run_directory, .. } = attachment;
+    for (name, address) in nodes {
+        let name = name.to_ascii_uppercase().replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+        // A Compose service may have a name such as `cluster`.
+        if !["CLUSTER", "SOCKETS", "RUN", "LOG"].contains(&name.as_str()) {
+            command.env(format!("SCHISM_{name}"), address.to_string());
+        }
+        command.env(format!("SCHISM_{name}_HOST"), address.ip().to_string());
+        command.env(format!("SCHISM_{name}_PORT"), address.port().to_string());
+    }
+    let serving = nodes.iter().filter(|(name, _)| serving.contains(name));
+    command.env("SCHISM_NODE_NAMES", serving.clone().map(|(name, _)| name).join(","));
+    command.env("SCHISM_NODES", serving.map(|(_, address)| address).join(","));
+    command.env("SCHISM_RUN_DIRECTORY", run_directory);
+}
+
+/// Returns a `PATH` on which `schism` is this program, unless it is already.
+fn path_with_this_program() -> Option<OsString> {
+    let own = env::current_exe().ok()?;
+    let found = find_program(own.file_name()?).and_then(|it| it.canonicalize().ok());
+    if found.as_ref() == Some(&own) {
+        return None;
+    }
+    let path = env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
+    env::join_paths(std::iter::once(own.parent()?.to_owned()).chain(env::split_paths(&path))).ok()
+}

@@ -1,0 +1,13 @@
+//! `schism up`, `ctl` and `exec`: a cluster that stays up while the user injects its faults.
+
+mod client;
+mod ctl;
+mod exec;
+mod sockets;
+mod source;
+mod steps;
+mod up;
+
+pub(super) use self::ctl::{CtlArguments, ctl};
+pub(super) use self::exec::{ExecArguments, exec};
+pub(super) use self::up::{UpArguments, up};

@@ -1,0 +1,107 @@
+//! The directory in which each running cluster of a user has its control socket, under the cluster's name.
+//!
+//! Only its owner can enter it. A socket that refuses connections is stale, and the next listing removes it.
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::{self, ErrorKind};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+use nix::libc::{O_DIRECTORY, O_NOFOLLOW};
+use nix::unistd::geteuid;
+
+/// Names the directory. Commands in a cluster get it, because they may change `TMPDIR`.
+pub(super) const DIRECTORY_VARIABLE: &str = "SCHISM_SOCKETS";
+const NAME_BYTES_MAX: usize = 64;
+
+pub(super) struct SocketDirectory {
+    pub(super) path: PathBuf,
+    handle: File,
+}
+
+impl SocketDirectory {
+    pub(super) fn open() -> Result<SocketDirectory> {
+        let user = geteuid().as_raw();
+        let default = || std::env::temp_dir().join(format!("schism-{user}"));
+        let path = std::env::var_os(DIRECTORY_VARIABLE).map_or_else(default, PathBuf::from);
+        let open = || {
+            DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
+            let handle =
+                File::options().read(true).custom_flags(O_DIRECTORY | O_NOFOLLOW).open(&path)?;
+            let metadata = handle.metadata()?;
+            let is_private = metadata.uid() == user && metadata.mode() & 0o777 == 0o700;
+            ensure!(is_private, "it must belong to you and have mode 700");
+            Ok(SocketDirectory { path: std::path::absolute(&path)?, handle })
+        };
+        open().with_context(|| {
+            format!("failed to use {} for control sockets ({DIRECTORY_VARIABLE} names another directory)", path.display())
+        })
+    }
+
+    /// Creates the socket `name`, or else the first free one of `default`, `default-2` and so on. Returns its name.
+    pub(super) fn bind(&self, name: Option<&str>, default: &str) -> Result<(String, UnixListener)> {
+        let _lock = self.lock()?;
+        let taken = self.remove_stale()?;
+        let stem: String = default.chars().take(NAME_BYTES_MAX - 8).collect();
+        let numbered = (2..taken.len() + 2).map(|number| format!("{stem}-{number}"));
+        let free = std::iter::once(stem.clone()).chain(numbered).find(|it| !taken.contains(it));
+        let name =
+            name.map(str::to_owned).or(free).expect("there are more candidates than clusters");
+        ensure!(!taken.contains(&name), "a cluster named {name} is already running");
+        let listener = UnixListener::bind(self.address(&name))
+            .with_context(|| format!("failed to create {}", self.path.join(&name).display()))?;
+        fs::set_permissions(self.address(&name), Permissions::from_mode(0o600))?;
+        Ok((name, listener))
+    }
+
+    pub(super) fn connect(&self, name: &str) -> io::Result<UnixStream> {
+        UnixStream::connect(self.address(name))
+    }
+
+    /// Returns the names of the running clusters, and removes the sockets of others.
+    pub(super) fn running(&self) -> Result<Vec<String>> {
+        let _lock = self.lock()?;
+        self.remove_stale()
+    }
+
+    /// Excludes other processes, because a new socket also refuses connections until it listens.
+    fn lock(&self) -> io::Result<File> {
+        let lock = File::open(self.address("."))?;
+        lock.lock().map(|()| lock)
+    }
+
+    fn remove_stale(&self) -> Result<Vec<String>> {
+        let mut running = Vec::new();
+        for entry in fs::read_dir(self.address("."))? {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if !entry.file_type()?.is_socket() {
+                continue;
+            }
+            match self.connect(&name) {
+                Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
+                    fs::remove_file(entry.path())?
+                }
+                _ => running.push(name),
+            }
+        }
+        running.sort();
+        Ok(running)
+    }
+
+    /// Returns a path that fits into the 108 bytes of a socket address, however long the directory's is.
+    fn address(&self, name: &str) -> String {
+        format!("/proc/self/fd/{}/{name}", self.handle.as_raw_fd())
+    }
+}
+
+pub(super) fn parse_name(text: &str) -> Result<String, String> {
+    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
+    if is_plain && (1..=NAME_BYTES_MAX).contains(&text.len()) {
+        return Ok(text.to_owned());
+    }
+    Err(format!("a cluster's name has 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`"))
+}

@@ -1,0 +1,149 @@
+//! Turns the argument of `schism up` into a suite without a fault schedule.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Value, json};
+use workloads::{Speaks, WorkloadSpec};
+
+use crate::cli::compose;
+use crate::cli::input::suite_text;
+use crate::plan::suite::{OF_TARGETS, Suite};
+use crate::plan::targets::TargetSpec;
+use crate::plan::through_yaml::parse_entry;
+use crate::targets::registry;
+
+pub(super) const BUNDLED: &str = "schism";
+/// The keys that a suite for `schism up` may omit.
+const DEFAULTS: [(&str, &str); 2] = [
+    ("workloads", "[]"),
+    ("phases", "{ warm-up: 500ms, faults: 168h, recovery: 1s, quiesce: 30s }"),
+];
+const KEYSPACE_PREFIX: &str = "workload-";
+
+pub(super) fn is_target(source: &str) -> bool {
+    registry::names().iter().any(|it| it == source)
+}
+
+/// Loads a target, suite or Compose file. A built-in target comes with a workload.
+pub(super) fn load(source: &str) -> Result<Suite> {
+    let mut suite = match source {
+        BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
+        _ if is_target(source) => of_target(source)?,
+        _ => of_file(source)?,
+    };
+    suite.faults.clear();
+    suite.explore_workloads.clear();
+    suite.swarm = false;
+    suite.cluster.scale = None;
+    suite.found_by = None;
+    "Repeats the steps of a session of `schism up`.".clone_into(&mut suite.about);
+    Ok(suite)
+}
+
+fn parse(name: &str, text: &str) -> Result<Suite> {
+    let keys = yaml::parse::<Value>(text).unwrap_or_default();
+    let mut text = text.to_owned();
+    // Editing the text keeps the line numbers of errors.
+    for (key, value) in
+        DEFAULTS.iter().filter(|(key, _)| keys.is_object() && keys.get(*key).is_none())
+    {
+        text = if text.trim_start().starts_with('{') {
+            text.replacen('{', &format!("{{ {key}: {value}, "), 1)
+        } else {
+            format!("{text}\n{key}: {value}")
+        };
+    }
+    Ok(Suite::parse_with_optional_workloads(name, &text)?)
+}
+
+/// Takes the size, timeouts and workloads from the target's first embedded suite.
+fn of_target(name: &str) -> Result<Suite> {
+    let embedded = OF_TARGETS.iter().find(|it| it.name.starts_with(name));
+    let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
+        return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
+    };
+    let mut suite = parse(name, embedded.text)?;
+    name.clone_into(&mut suite.suite);
+    suite.cluster.target = Some(TargetSpec::Named(name.to_owned()));
+    Ok(suite)
+}
+
+fn of_file(source: &str) -> Result<Suite> {
+    let text = match suite_text(source) {
+        Err(_) if !Path::new(source).exists() => bail!(
+            "`{source}` is no file, target or embedded suite; see `schism targets` and `schism suites`. \
+             A command goes after `--`"
+        ),
+        text => text?,
+    };
+    if !compose::is_in(&text) {
+        return parse(source, &text);
+    }
+    let survey = compose::survey(source)?;
+    if !survey.options.workload.is_empty() || !survey.refusals.is_empty() {
+        return compose::default_suite(source);
+    }
+    parse(source, &compose::cluster_text(&survey)?)
+}
+
+/// Moves the workloads to keyspaces of their own. A checker would blame the store for a user's write to `cart:1`.
+///
+/// Custom clients and checkers may depend on the name, as do clients that derive tables or streams from it.
+pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
+    use Speaks::{
+        Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Schism,
+    };
+    let protocol = suite.cluster.database().protocol();
+    if !matches!(
+        protocol,
+        Some(
+            Schism | Redis | RedisWait | RedisCluster | Etcd | EtcdSerializable | EtcdTransactions
+        )
+    ) {
+        return Ok(());
+    }
+    for load in &mut suite.workloads {
+        let old = load.workload.keyspace().to_owned();
+        let is_custom = !load.workload.checker_commands().is_empty()
+            || matches!(load.workload, WorkloadSpec::Registered(_) | WorkloadSpec::TestTemplate(_));
+        if is_custom || old.starts_with(KEYSPACE_PREFIX) {
+            continue;
+        }
+        let new = format!("{KEYSPACE_PREFIX}{old}");
+        let mut entry = json!(load.workload);
+        let options = entry.as_object_mut().and_then(|it| it.values_mut().next());
+        options.context("a workload has no options")?["keyspace"] = json!(new);
+        load.workload = parse_entry(&entry).map_err(anyhow::Error::msg)?;
+        if let Some(settings) = suite.cluster.keyspaces.get(&old) {
+            suite.cluster.keyspaces.insert(new.clone(), settings.clone());
+        }
+        for known in suite.known_failures.iter_mut().filter(|it| it.keyspace.as_ref() == Some(&old))
+        {
+            known.keyspace = Some(new.clone());
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::suite::{EMBEDDED, validate};
+
+    #[test]
+    fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
+        let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
+        for source in suites.chain(registry::BUILT_IN.iter().map(|it| it.name)).chain([BUNDLED]) {
+            let mut suite = load(source).unwrap();
+            separate_keyspaces(&mut suite).unwrap();
+            validate(&suite).unwrap_or_else(|mistake| panic!("{source}: {mistake}"));
+        }
+    }
+
+    #[test]
+    fn a_suite_in_flow_style_may_omit_workloads_and_phases() {
+        let suite = parse("a", "{ suite: a, cluster: { nodes: 3, target: etcd } }").unwrap();
+        assert!(suite.workloads.is_empty());
+    }
+}

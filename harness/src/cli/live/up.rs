@@ -1,0 +1,277 @@
+//! `schism up`: starts a cluster, runs a command in its network, and checks the run when that command exits.
+//!
+//! The process forks. The child is the harness of an ordinary run. The parent keeps the terminal, and is a client of
+//! the control socket like `schism exec`, except that it ends the session.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixListener;
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use checker::Verdict;
+use clap::{Args, ValueEnum};
+use itertools::Itertools as _;
+use results::batch::{Run, Status};
+use results::{RunDirectory, shell_word};
+use sandbox::isolation::attach::Background;
+
+use super::client::Client;
+use super::exec::{command_or_shell, run_attached};
+use super::sockets::{SocketDirectory, parse_name};
+use super::source;
+use crate::cli::check::JudgeArguments;
+use crate::cli::input::seed;
+use crate::cli::invocation::runs_option;
+use crate::cli::result::{Output, Reporter, ResultOptions};
+use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
+use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, ground, print_error};
+use crate::cluster::tier::Tier;
+use crate::plan::Plan;
+use crate::plan::fault::Tag;
+use crate::plan::references::to_yaml;
+use crate::plan::scenario::live::Recording;
+use crate::plan::suite::{Suite, store_options};
+use crate::plan::targets::Capability;
+use crate::run::control::{Attachment, Outcome, Request, Session};
+use crate::run::progress::Progress;
+
+const SAVED_SUITE: &str = "suite.yaml";
+
+/// Arguments of `schism up`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "`schism ctl` injects the faults; a suite's own schedule does not run. The cluster stops when \
+    the command exits. Without a workload, the exit code is the command's.\n\n\
+    Examples:\n  schism up\n  schism up etcd -- pytest"
+)]
+pub(crate) struct UpArguments {
+    /// A target, suite or Compose file; default: the bundled store as a Dynamo with five nodes
+    #[arg(default_value = source::BUNDLED, hide_default_value = true)]
+    source: String,
+    /// The program to run in the cluster's network, and its arguments; default: your shell
+    #[arg(last = true)]
+    command: Vec<OsString>,
+    /// Name of the cluster for `ctl` and `exec`; default: that of the suite
+    #[arg(long, value_parser = parse_name)]
+    name: Option<String>,
+    /// Run a workload and check its history; the default for a suite
+    #[arg(long)]
+    workload: bool,
+    /// Run no workload; the default for a target
+    #[arg(long, conflicts_with = "workload")]
+    no_workload: bool,
+    /// Do not prepare the servers for these faults
+    #[arg(long, value_enum, value_name = "FAULTS", value_delimiter = ',')]
+    without: Vec<Preparation>,
+    /// Random seed; generated if omitted
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Directory for runs
+    #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long, value_name = "MODE", value_enum, default_value_t)]
+    network_mode: Tier,
+    #[command(flatten)]
+    judge: JudgeArguments,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Faults for which a server must start in a special way.
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
+enum Preparation {
+    Clock,
+    Disk,
+}
+
+/// A session that is about to start.
+struct Launch<'a> {
+    arguments: &'a UpArguments,
+    /// The basis of the saved suite. It has its workloads even if the session runs none.
+    suite: Suite,
+    plan: Plan,
+    directory: RunDirectory,
+}
+
+pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
+    arguments.result.report("up", |reporter| {
+        let (suite, plan) = arguments.resolve(seed(arguments.seed)?).map_err(Failure::usage)?;
+        ground::check(&suite, arguments.network_mode)?;
+        ground::prepare(&plan)?;
+        let sockets = SocketDirectory::open().map_err(Failure::usage)?;
+        let (name, listener) =
+            sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
+        let without_steps = Plan::resolve(Recording::default().to_suite(&plan.suite), plan.seed);
+        let directory = create_directory(&without_steps, &arguments.runs, reporter)?;
+        let launch = Launch { arguments, suite, plan, directory };
+        let Some(harness) = Background::fork().map_err(Failure::harness)? else {
+            return launch.run_harness(listener, reporter);
+        };
+        drop(listener);
+        let client = Client { sockets, name };
+        launch.run_command(&client, &harness);
+        let code = harness.wait().map_err(Failure::harness)?;
+        // This removes the socket. If it fails, the next listing does.
+        let _ = client.sockets.running();
+        // The harness has written the result.
+        std::process::exit(code)
+    })
+}
+
+impl UpArguments {
+    fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
+        let mut suite = source::load(&self.source)?;
+        ensure!(!self.workload || !suite.workloads.is_empty(), "{} has no workload", self.source);
+        let wants_workload =
+            self.workload || !(self.no_workload || source::is_target(&self.source));
+        let running = if wants_workload && !suite.workloads.is_empty() {
+            source::separate_keyspaces(&mut suite)?;
+            suite.clone()
+        } else {
+            let mut idle = Suite { workloads: Vec::new(), must_recover: false, ..suite.clone() };
+            idle.timeouts.connect = Some(suite.connect_timeout());
+            idle.phases.warm_up = Duration::ZERO;
+            idle.phases.recovery = Duration::ZERO;
+            idle
+        };
+        Ok((suite, Plan::live(&running, seed, self.fault_tags(&running))))
+    }
+
+    /// Returns the tags of the faults for which the cluster must be prepared.
+    fn fault_tags(&self, suite: &Suite) -> Vec<Tag> {
+        let mut tags = vec![Tag::CutsLinks, Tag::ChangesMembers];
+        if !self.without.contains(&Preparation::Clock) {
+            tags.push(Tag::SkewsClock);
+        }
+        let lacks_fuse = suite.cluster.supports(Capability::FileOperations)
+            && File::options().read(true).write(true).open("/dev/fuse").is_err();
+        if !self.without.contains(&Preparation::Disk) && !lacks_fuse {
+            tags.push(Tag::InterceptsDisk);
+        }
+        tags
+    }
+}
+
+impl Launch<'_> {
+    /// Runs the user's command once the cluster is ready, and ends the session. The harness reports its own failures.
+    fn run_command(&self, client: &Client, harness: &Background) {
+        let Ok(connection) = client.send(&Request::Attach) else { return };
+        if matches!(harness.await_readable(connection.as_fd()), Ok(false)) {
+            return;
+        }
+        let result = client.receive_attachment(&connection).and_then(|attachment| {
+            self.announce(&client.name, &attachment);
+            let mut command = command_or_shell(&self.arguments.command);
+            if self.arguments.result.output() != Output::Text {
+                command.stdout(std::io::stderr());
+            }
+            run_attached(&mut command, client, &attachment, &connection)
+        });
+        let exit_code = *result.as_ref().unwrap_or(&HARNESS_FAILED);
+        if let (Ok(_), Err(failure)) = (client.send(&Request::Finish { exit_code }), result) {
+            print_error(&failure.to_string());
+        }
+    }
+
+    fn announce(&self, name: &str, attachment: &Attachment) {
+        let mut nodes = attachment.nodes.iter().map(|(node, address)| match attachment.network {
+            Some(_) => format!("{node}:{}", address.port()),
+            None => format!("{node}={address}"),
+        });
+        print_error(&format!("cluster {name} is up: {}", nodes.join(" ")));
+        print_error(&format!("files   {}", self.directory.path().display()));
+        if !self.plan.suite.workloads.is_empty() {
+            print_error(&format!("checks  {}; do not change these keys", self.checked_keys()));
+        }
+        if self.arguments.command.is_empty() {
+            print_error("This is a new shell. Try `schism ctl status`; `exit` stops the cluster.");
+        }
+    }
+
+    fn checked_keys(&self) -> String {
+        self.plan
+            .suite
+            .workloads
+            .iter()
+            .map(|it| format!("{}:*", it.workload.keyspace()))
+            .join(", ")
+    }
+
+    fn run_harness(&self, listener: UnixListener, reporter: &mut Reporter) -> Result<u8, Failure> {
+        let Launch { arguments, plan, directory, .. } = self;
+        let session = Session {
+            listener,
+            scenario: plan.live_scenario().expect("the plan is that of a session").clone(),
+            outer_process: std::process::id(),
+            outcome: Mutex::default(),
+        };
+        let network_mode = ground::enter_prepared(plan, arguments.network_mode)?;
+        let progress = Progress::counting(None);
+        let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
+        let Outcome { recording, exit_code: command_code } =
+            std::mem::take(&mut *session.outcome());
+        let plan = self.save(&recording).map_err(Failure::harness)?;
+        let repeat = self.repeat_command();
+        let result = check_run(&plan, directory, &ending, &repeat, arguments.judge, Some(progress));
+        let status = reporter.add_run(directory.path(), &arguments.source);
+        let verdict_code = with_known_failures(result?, status);
+        if status == Some(Status::Invalid) && !plan.suite.workloads.is_empty() {
+            let keys = self.checked_keys();
+            print_error(&format!(
+                "note: this verdict assumes that only the workload changed {keys}"
+            ));
+        }
+        Ok(self.conclude(verdict_code, command_code, reporter))
+    }
+
+    /// Writes the suite that repeats the steps, and the plan of what has run. Returns that plan.
+    fn save(&self, recording: &Recording) -> Result<Plan> {
+        let suite = store_options::to_yaml_without_ignored(&recording.to_suite(&self.suite))?;
+        results::write_atomically(&self.directory.path().join(SAVED_SUITE), suite.as_bytes())?;
+        let plan = Plan::resolve(recording.to_suite(&self.plan.suite), self.plan.seed);
+        results::write_atomically(&self.directory.plan(), to_yaml(&plan)?.as_bytes())?;
+        Ok(plan)
+    }
+
+    fn repeat_command(&self) -> String {
+        let run = self.directory.path();
+        let call = if self.suite.workloads.is_empty() {
+            format!("replay {}", shell_word(run))
+        } else {
+            format!("run {} --seed {}", shell_word(run.join(SAVED_SUITE)), self.plan.seed)
+        };
+        let UpArguments { runs, network_mode, judge, .. } = self.arguments;
+        let options = runs_option(runs) + network_mode.words() + &judge.words();
+        format!("{} {call}{options}", command_name())
+    }
+
+    /// Records a failed command, and decides whose exit code counts. Returns the code of the recorded result.
+    fn conclude(&self, verdict_code: u8, command_code: Option<u8>, reporter: &mut Reporter) -> u8 {
+        let invalid = exit_code(Verdict::Invalid);
+        let Some(command_code) = command_code else { return verdict_code };
+        let is_checked = !self.plan.suite.workloads.is_empty();
+        if command_code != 0 {
+            let message = format!("The command failed with exit code {command_code}.");
+            print_error(&message);
+            let case = reporter.case(&self.suite.suite, "command", Verdict::Invalid);
+            reporter.add(Run { message, ..case });
+            let is_violated = is_checked && verdict_code == invalid;
+            reporter.exit_code = Some(if is_violated { invalid } else { command_code });
+            return invalid;
+        }
+        if !is_checked && !self.arguments.result.fail_on_not_checked {
+            reporter.exit_code = Some(0);
+            if verdict_code == invalid {
+                print_error(
+                    "warning: a node has failed, but without a workload the exit code is the command's",
+                );
+            }
+        }
+        verdict_code
+    }
+}

@@ -1,0 +1,65 @@
+//! The plan of a scenario whose steps arrive during the run, and the suite that repeats them.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{ScenarioAct, ScenarioStep};
+use crate::plan::Plan;
+use crate::plan::fault::{FaultAct, Tag};
+use crate::plan::suite::{DURATION_MAX, Suite};
+use crate::plan::through_yaml::parse_entry;
+
+/// The steps that a session has taken.
+#[derive(Default)]
+pub(crate) struct Recording {
+    pub(crate) steps: Vec<ScenarioStep>,
+    /// The time that the `await` steps took.
+    pub(crate) awaited: Duration,
+}
+
+impl Recording {
+    /// Returns `suite` with these steps as its only faults.
+    pub(crate) fn to_suite(&self, suite: &Suite) -> Suite {
+        let mut suite = with_scenario(suite, &self.steps, self.time_limit());
+        if self.steps.iter().all(|it| it.fault().is_none()) {
+            suite.faults.clear();
+        }
+        suite
+    }
+
+    /// Leaves room for slower elections and restarts than those of the session.
+    fn time_limit(&self) -> Duration {
+        const MARGIN: Duration = Duration::from_secs(5);
+        let times = self.steps.iter().map(|step| match step {
+            ScenarioStep::Sleep(time) => *time,
+            _ => Duration::from_millis(100),
+        });
+        let limit = times.sum::<Duration>() + self.awaited * 3 + MARGIN;
+        Duration::from_secs(limit.as_secs()).min(DURATION_MAX)
+    }
+}
+
+fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Suite {
+    let limit = format!("{}ms", lasting.as_millis());
+    let entry = json!({ "scenario": { "at": "0s", "lasting": limit, "steps": steps } });
+    let mut suite = suite.clone();
+    suite.faults = vec![parse_entry(&entry).expect("each step was parsed before")];
+    suite.phases.faults = lasting;
+    suite
+}
+
+impl Plan {
+    /// Returns a plan whose nodes are prepared for faults with these `tags`. Its timeline stands still at its only
+    /// fault, an empty scenario, which gets the same seed as that of [`Recording::to_suite`].
+    pub(crate) fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
+        let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
+        plan.faults[0].act.scenario_mut().expect("the only entry is a scenario").live_tags =
+            Some(tags);
+        plan
+    }
+
+    pub(crate) fn live_scenario(&self) -> Option<&ScenarioAct> {
+        self.faults.first()?.act.scenario().filter(|it| it.live_tags.is_some())
+    }
+}

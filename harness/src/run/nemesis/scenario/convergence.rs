@@ -1,0 +1,68 @@
+//! Detects that a cluster has converged, without blocking the run.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use workloads::Speaks;
+
+use super::RoundContext;
+use crate::cluster::probe::Probe;
+use crate::cluster::tasks::JoinSet;
+use crate::plan::targets::Capability;
+use crate::run::GLANCE;
+use crate::run::quiesce::quiesce;
+
+const NODE_TIMEOUT: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(super) struct ConvergenceQuery {
+    task: JoinSet<Result<(), String>>,
+    /// Why the last check failed.
+    pub(super) obstacle: Option<String>,
+}
+
+impl ConvergenceQuery {
+    /// Returns whether a check has just succeeded, and otherwise keeps checking.
+    pub(super) fn poll(&mut self, cx: &RoundContext<'_>) -> bool {
+        if let Some(Ok(result)) = self.task.try_join_next() {
+            self.obstacle = result.err();
+            if self.obstacle.is_none() && !cx.nemesis.is_failing_over {
+                return true;
+            }
+        }
+        if self.task.is_empty() {
+            // Replicas need never be equal while a workload writes.
+            let compares = cx.cluster.plan.suite.workloads.is_empty();
+            self.task.spawn(check(cx.cluster.probes(), compares));
+        }
+        false
+    }
+}
+
+async fn check(nodes: BTreeMap<String, Probe>, compares: bool) -> Result<(), String> {
+    tokio::time::sleep(GLANCE).await;
+    for (name, node) in &nodes {
+        let health = node.check_health(nodes.len() - 1, NODE_TIMEOUT).await;
+        health.map_err(|error| format!("{name}: {error:#}"))?;
+    }
+    check_single_leaders(&nodes).await?;
+    if compares { quiesce(&nodes, Duration::ZERO, GLANCE).await.map(drop) } else { Ok(()) }
+}
+
+/// A deposed primary may look healthy, and accept writes that it will lose. Only built-in clients tell shards apart.
+async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
+    let mut leaders = BTreeMap::new();
+    for (name, probe) in nodes {
+        let knows_shards = !matches!(probe.target.protocol(), None | Some(Speaks::Command(_)));
+        if !knows_shards || !probe.target.supports(Capability::Leader) {
+            break;
+        }
+        let role = probe.role(NODE_TIMEOUT).await.map_err(|error| format!("{name}: {error:#}"))?;
+        if role.leads
+            && let Some(other) = leaders.insert((&probe.node.group().name, role.group), name)
+        {
+            return Err(format!("both {other} and {name} claim to be the leader"));
+        }
+    }
+    Ok(())
+}

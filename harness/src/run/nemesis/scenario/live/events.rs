@@ -1,0 +1,120 @@
+//! The calls that wait for an event. Each has its own listener, so several can wait at once.
+
+use std::path::PathBuf;
+
+use anyhow::{Result, bail};
+use logs::LogReader;
+use regex_lite::Regex;
+use serde_json::json;
+
+use super::{Binding, CallState, LiveScenario, OpenCall};
+use crate::cluster::Cluster;
+use crate::plan::fault::Tag;
+use crate::plan::scenario::{Trigger, validate_step};
+use crate::run::control::{Answer, CallError};
+use crate::run::nemesis::scenario::RoundContext;
+use crate::run::nemesis::scenario::trigger::Listener;
+
+impl LiveScenario {
+    pub(super) fn await_event(
+        &mut self,
+        trigger: &Trigger,
+        call: &mut OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<CallState> {
+        // Here `leader` is the node that led before the last fault, as in `await exit leader`.
+        let is_unbound = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
+        if is_unbound || *trigger == Trigger::Leader {
+            match self.bind(call, cx) {
+                Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
+                Binding::Fresh(bindings) => self.rebind(Some(bindings)),
+                Binding::Unchanged => {}
+            }
+        }
+        let state = match trigger {
+            Trigger::Leader => {
+                call.answer = leader_answer(&self.round.bindings.order[0]);
+                return Ok(CallState::Done);
+            }
+            Trigger::NewLeader => self.await_new_leader(call, cx),
+            Trigger::Recovery => super::faults::recovery(&self.round.stopped, cx)?,
+            _ => self.listen(trigger, call, cx)?,
+        };
+        if let CallState::Done = state {
+            self.record_wait(trigger.clone(), call.arrived);
+        }
+        Ok(state)
+    }
+
+    fn await_new_leader(&mut self, call: &mut OpenCall, cx: &RoundContext<'_>) -> CallState {
+        let bindings = &mut self.round.bindings;
+        let Ok(leader) = call.leader.poll(cx.cluster, &bindings.successors()) else {
+            let former = bindings.leaders.join(" or ");
+            return CallState::Waiting(format!("no node has replaced {former} as the leader"));
+        };
+        call.answer = leader_answer(&leader);
+        bindings.new_leader = Some(leader);
+        self.has_leader_changed = true;
+        CallState::Done
+    }
+
+    fn listen(
+        &self,
+        trigger: &Trigger,
+        call: &mut OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<CallState> {
+        if call.listener.is_none() {
+            let suite = &cx.cluster.plan.suite;
+            validate_step(&call.step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
+            if call.step.has(Tag::InterceptsDisk) {
+                self.require_prepared(Tag::InterceptsDisk)?;
+            }
+            if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
+                bail!(CallError::Refused(
+                    "only a workload's operations count, and none runs".into()
+                ));
+            }
+            call.listener = Listener::start(trigger, &self.round.bindings, cx)?;
+            if self.was_logged(trigger, cx.cluster)? {
+                return Ok(CallState::Done);
+            }
+        }
+        let listener = call.listener.as_mut().expect("all other events have a listener");
+        if listener.has_fired(cx)? {
+            return Ok(CallState::Done);
+        }
+        let obstacle =
+            if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
+        Ok(CallState::Waiting(obstacle.unwrap_or_else(|| "the event has not occurred".to_owned())))
+    }
+
+    pub(super) fn note_log_offsets(&mut self, cluster: &Cluster) {
+        for node in cluster.nodes().keys() {
+            let length = log_file(cluster, node).metadata().map_or(0, |it| it.len());
+            self.log_offsets.insert(node.clone(), length);
+        }
+    }
+
+    /// Whether an awaited line was logged between the last fault and the call.
+    fn was_logged(&self, trigger: &Trigger, cluster: &Cluster) -> Result<bool> {
+        let Trigger::Log { pattern, nodes } = trigger else { return Ok(false) };
+        let pattern = Regex::new(pattern)?;
+        for node in nodes.nodes(&self.round.bindings, &cluster.plan.suite)? {
+            let Some(mut log) = LogReader::open(&log_file(cluster, &node))? else { continue };
+            log.skip_to_line_at(self.log_offsets.get(&node).copied().unwrap_or_default())?;
+            if log.map_while(Result::ok).any(|line| pattern.is_match(&line.text)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+fn log_file(cluster: &Cluster, node: &str) -> PathBuf {
+    cluster.nodes()[node].directory.join("node.log")
+}
+
+fn leader_answer(node: &str) -> Answer {
+    Answer { text: node.to_owned(), json: json!({ "leader": node }) }
+}

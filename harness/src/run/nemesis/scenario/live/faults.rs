@@ -1,0 +1,284 @@
+//! The calls that start and heal faults.
+
+use anyhow::{Result, bail};
+use itertools::Itertools as _;
+use serde_json::json;
+
+use super::{CallState, LiveScenario, OpenCall};
+use crate::plan::aliases;
+use crate::plan::fault::selector::Bindings;
+use crate::plan::fault::{Act, AnyFault, FaultAct, Tag};
+use crate::plan::scenario::{FaultStep, ScenarioStep, Trigger};
+use crate::plan::schedule::PlannedFault;
+use crate::run::control::CallError::{Failed, Refused};
+use crate::run::control::{ALL_FAULTS, Answer};
+use crate::run::fault::FaultProgress;
+use crate::run::nemesis::scenario::RoundContext;
+use crate::run::nemesis::scenario::round::{StepFault, conflict};
+use crate::run::nemesis::{ActiveFault, Nemesis};
+
+type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
+
+impl LiveScenario {
+    /// Describes the active faults.
+    pub(in crate::run) fn faults(&self, nemesis: &Nemesis) -> Answer {
+        self.describe("", &|_| true, nemesis)
+    }
+
+    pub(super) async fn start(
+        &mut self,
+        fault: &FaultStep,
+        fresh: Option<Bindings>,
+        call: &mut OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<CallState> {
+        let fault = self.labelled(fault)?;
+        let bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
+        // A `sleep` and perhaps an `await: leader` will precede the step.
+        let steps_before = 1 + usize::from(fresh.is_some());
+        for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
+            self.admit(&act, cx)?;
+            let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
+            if let Some(reason) = cx.nemesis.reason_to_wait(cx.cluster, &planned).await {
+                return Ok(CallState::Waiting(reason));
+            }
+            let bound = cx.nemesis.bind(cx.cluster, &planned).await;
+            bound.map_err(|error| Refused(format!("{error:#}")))?;
+        }
+        self.record_pause();
+        self.rebind(fresh);
+        let earlier = self.numbers(&|_| true);
+        self.take(ScenarioStep::Start(fault), cx).await?;
+        call.faults = Some(self.numbers(&|it| !earlier.contains(&it.planned.fault)));
+        self.await_effect(call, cx)
+    }
+
+    /// Waits until the call's faults are injected, and until a restart, command or membership change is complete.
+    pub(super) fn await_effect(
+        &self,
+        call: &mut OpenCall,
+        cx: &RoundContext<'_>,
+    ) -> Result<CallState> {
+        let faults = call.faults.as_deref().unwrap_or_default();
+        if let Some(reason) = faults.iter().find_map(|it| cx.nemesis.delay(*it)) {
+            return Ok(CallState::Waiting(reason.to_owned()));
+        }
+        if call.answer.text.is_empty() {
+            call.answer = self.describe("", &|it| faults.contains(&it.planned.fault), cx.nemesis);
+        }
+        for fault in faults.iter().filter(|_| call.waits) {
+            let is_unfinished =
+                progress(*fault, cx.nemesis).is_some_and(|it| it != FaultProgress::Active);
+            if is_unfinished || cx.nemesis.recovering.contains_key(fault) {
+                return Ok(CallState::Waiting(format!(
+                    "{} is still in progress",
+                    call.answer.text
+                )));
+            }
+            if let Some(evidence) = cx.nemesis.ineffective.get(fault) {
+                bail!(Failed(format!("{} had no effect: {}", call.answer.text, json!(evidence))));
+            }
+        }
+        Ok(CallState::Done)
+    }
+
+    /// Heals the faults with the label, kind or node `pattern`, and waits for their nodes.
+    pub(super) async fn heal(
+        &mut self,
+        pattern: &str,
+        call: &mut OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<CallState> {
+        if call.faults.is_none() {
+            let labels = self.select(pattern, cx.nemesis)?;
+            let is_selected = |it: &StepFault| labels.contains(&it.source.label);
+            call.answer = self.describe("healed ", &is_selected, cx.nemesis);
+            call.faults = Some(self.numbers(&is_selected));
+            if !labels.is_empty() {
+                self.record_pause();
+            }
+            self.stop(&labels, cx).await?;
+        }
+        if !call.waits {
+            return Ok(CallState::Done);
+        }
+        let own = call.faults.as_deref().unwrap_or_default();
+        let state = recovery(if pattern == ALL_FAULTS { &self.round.stopped } else { own }, cx)?;
+        if let CallState::Done = state {
+            for (index, fault) in own.iter().enumerate() {
+                call.answer.json["faults"][index]["took_effect"] =
+                    json!(!cx.nemesis.ineffective.contains_key(fault));
+            }
+            if !own.is_empty() && cx.nemesis.recovering.is_empty() {
+                self.record_wait(Trigger::Recovery, call.arrived);
+            }
+        }
+        Ok(state)
+    }
+
+    fn select(&self, pattern: &str, nemesis: &Nemesis) -> Result<Vec<String>> {
+        let labels = self.labels(&|fault| {
+            let act = injected(fault, nemesis);
+            [ALL_FAULTS, &fault.source.label].contains(&pattern)
+                || act.kind() == aliases::FAULTS.stored(pattern)
+                // Every node is on some side of a partition.
+                || act.links().is_none() && act.nodes().iter().any(|it| it == pattern)
+        });
+        // A fault may have ended by itself just before its caller heals it.
+        if labels.is_empty()
+            && pattern != ALL_FAULTS
+            && !self.started().any(|it| it.label == pattern)
+        {
+            let active = self.labels(&|_| true).join(", ");
+            bail!(Refused(format!("`{pattern}` matches none of the active faults: [{active}]")));
+        }
+        Ok(labels)
+    }
+
+    /// Stops the faults with these labels, the latest first.
+    pub(super) async fn stop(
+        &mut self,
+        labels: &[String],
+        cx: &mut RoundContext<'_>,
+    ) -> Result<()> {
+        for label in labels.iter().rev() {
+            self.take(ScenarioStep::Stop(label.clone()), cx).await?;
+        }
+        Ok(())
+    }
+
+    /// Stops the faults that are complete, and those that a test template has healed.
+    pub(super) async fn stop_completed(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+        let open = self.labels(&|it| {
+            let fault = it.planned.fault;
+            !it.has_begun
+                || cx.nemesis.delay(fault).is_some()
+                || progress(fault, cx.nemesis).is_some_and(|it| it != FaultProgress::Complete)
+        });
+        let completed = self.labels(&|it| !open.contains(&it.source.label));
+        if !completed.is_empty() {
+            self.record_pause();
+        }
+        self.stop(&completed, cx).await
+    }
+
+    /// Cancels the faults of an abandoned call that the nemesis has not injected yet.
+    pub(super) async fn withdraw(
+        &mut self,
+        call: &OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<()> {
+        let faults = call.faults.as_deref().unwrap_or_default();
+        let delayed = self.labels(&|it| {
+            faults.contains(&it.planned.fault) && cx.nemesis.delay(it.planned.fault).is_some()
+        });
+        self.stop(&delayed, cx).await
+    }
+
+    /// Returns `fault` with a label that no active fault has.
+    fn labelled(&self, fault: &FaultStep) -> Result<FaultStep> {
+        let mut fault = fault.clone();
+        if aliases::FAULTS.stored(&fault.label) == fault.spec.kind() {
+            fault.set_label(format!("{}-{}", fault.label, self.started().count() + 1));
+        }
+        if fault.label == ALL_FAULTS || self.labels(&|_| true).contains(&fault.label) {
+            bail!(Refused(format!("the label `{}` is in use", fault.label)));
+        }
+        Ok(fault)
+    }
+
+    /// Refuses what the validation of a plan would, and a fault whose nodes are not available.
+    fn admit(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
+        act.validate(&cx.cluster.plan.suite, &[])?;
+        cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
+        for tag in [Tag::SkewsClock, Tag::InterceptsDisk].into_iter().filter(|it| act.has(*it)) {
+            self.require_prepared(tag)?;
+        }
+        for node in act.holds() {
+            let mut holders =
+                self.round.faults.iter().filter(|it| it.planned.act.holds().contains(node));
+            let is_in_the_way = |it: &&StepFault| {
+                conflict(&it.planned.act, act) || it.planned.act.kind() == act.kind()
+            };
+            if let Some(StepFault { source, .. }) = holders.find(is_in_the_way) {
+                bail!(Refused(format!("{} already affects {node}; heal that first", source.label)));
+            }
+            if !cx.cluster.is_running(node) {
+                bail!(Refused(format!("{node} is not running")));
+            }
+            if let (Some(program), Ok(instance)) = (act.program(), cx.cluster.local_instance(node))
+            {
+                instance
+                    .check_program(program.as_ref())
+                    .map_err(|error| Refused(format!("{error:#}")))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn require_prepared(&self, tag: Tag) -> Result<()> {
+        if self.round.act.is_prepared_for(tag) {
+            return Ok(());
+        }
+        bail!(Refused(match tag {
+            Tag::SkewsClock => "the cluster was started with `--without clock`".to_owned(),
+            _ => "the cluster was started with `--without disk`, or without /dev/fuse".to_owned(),
+        }))
+    }
+
+    fn started(&self) -> impl Iterator<Item = &FaultStep> {
+        self.round.act.steps.iter().filter_map(ScenarioStep::fault)
+    }
+
+    pub(super) fn labels(&self, filter: Filter<'_>) -> Vec<String> {
+        let faults = self.round.faults.iter().filter(|it| filter(it));
+        faults.map(|it| it.source.label.clone()).dedup().collect()
+    }
+
+    fn numbers(&self, filter: Filter<'_>) -> Vec<u64> {
+        self.round.faults.iter().filter(|it| filter(it)).map(|it| it.planned.fault).collect()
+    }
+
+    fn describe(&self, prefix: &str, filter: Filter<'_>, nemesis: &Nemesis) -> Answer {
+        let mut lines = Vec::new();
+        let mut faults = Vec::new();
+        for fault in self.round.faults.iter().filter(|it| filter(it)) {
+            let act = injected(fault, nemesis);
+            let label = &fault.source.label;
+            lines.push(format!("{prefix}{label}: {act}"));
+            faults.push(json!({
+                "label": label,
+                "kind": aliases::FAULTS.documented(act.kind()),
+                "nodes": act.nodes(),
+                "description": act.to_string(),
+            }));
+        }
+        Answer { text: lines.join("\n"), json: json!({ "faults": faults }) }
+    }
+}
+
+fn progress(fault: u64, nemesis: &Nemesis) -> Option<FaultProgress> {
+    nemesis.active.get(&fault).map(|it| it.action.progress())
+}
+
+/// Returns the act with the nodes that the nemesis has chosen among its candidates.
+fn injected<'a>(fault: &'a StepFault, nemesis: &'a Nemesis) -> &'a Act {
+    nemesis.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
+}
+
+/// Waits for the nodes of the stopped `faults`. A cluster with a crashed node has not recovered.
+pub(super) fn recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
+    if let Some(ActiveFault { fault, .. }) =
+        faults.iter().find_map(|it| cx.nemesis.recovering.get(it))
+    {
+        let kind = aliases::FAULTS.documented(fault.act.kind());
+        return Ok(CallState::Waiting(format!(
+            "the cluster is still recovering from {kind} {}",
+            fault.act
+        )));
+    }
+    if let Some(node) = cx.nemesis.crashed_nodes.iter().find(|it| !cx.cluster.is_running(it)) {
+        bail!(Failed(format!("the faults have ended, but {node} has crashed and stays down")));
+    }
+    Ok(CallState::Done)
+}

@@ -1,0 +1,273 @@
+//! A scenario whose steps arrive while it runs.
+//!
+//! Calls wait side by side, and each appends its step to one [`Round`] once that step can be taken. The time between
+//! them becomes `sleep` steps. So the round's steps always repeat the session, with the same random choices, and a call
+//! that is refused or cancelled before its step leaves no trace.
+
+mod events;
+mod faults;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::RoundContext;
+use super::round::{ImpossibleStep, Round};
+use super::trigger::Listener;
+use crate::cluster::Cluster;
+use crate::cluster::leadership::LeaderQuery;
+use crate::plan::fault::selector::{Bindings, require_leader};
+use crate::plan::scenario::live::Recording;
+use crate::plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
+use crate::plan::suite::{Mistake, Step};
+use crate::plan::targets::Capability;
+use crate::plan::through_yaml::parse_entry;
+use crate::run::control::{Answer, CallError, Responder, StepRequest};
+use crate::run::nemesis::Nemesis;
+
+/// The longest recorded pause while no fault is active.
+const IDLE_MAX: Duration = Duration::from_secs(10);
+/// How long a fault that does not name the leader waits for one.
+const BASELINE_TIMEOUT: Duration = Duration::from_millis(500);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
+
+pub(in crate::run) struct LiveScenario {
+    round: Round,
+    calls: Vec<OpenCall>,
+    /// The time up to which the steps account for the session.
+    recorded_until: Instant,
+    /// When a fault was last seen to be active.
+    last_active: Instant,
+    awaited: Duration,
+    /// Whether a new leader was found since the selectors were bound.
+    has_leader_changed: bool,
+    /// The length of each node's log before the last fault began or ended.
+    log_offsets: BTreeMap<String, u64>,
+}
+
+struct OpenCall {
+    step: ScenarioStep,
+    responder: Responder,
+    arrived: Instant,
+    timeout: Duration,
+    waits: bool,
+    leader: LeaderQuery,
+    listener: Option<Listener>,
+    /// The faults that the call has started or stopped, once it has.
+    faults: Option<Vec<u64>>,
+    answer: Answer,
+}
+
+enum CallState {
+    Done,
+    /// Says why, for the error after a timeout.
+    Waiting(String),
+}
+
+/// Whether the selectors of a step can be resolved.
+enum Binding {
+    /// The round's bindings apply.
+    Unchanged,
+    Fresh(Bindings),
+    Waiting(&'static str),
+}
+
+impl LiveScenario {
+    pub(in crate::run) fn new(act: ScenarioAct, cluster: &Cluster) -> LiveScenario {
+        let mut round = Round::new(0, Arc::new(act), 0);
+        round.bindings = round.members(&[], cluster);
+        LiveScenario {
+            round,
+            calls: Vec::new(),
+            recorded_until: Instant::now(),
+            last_active: Instant::now(),
+            awaited: Duration::ZERO,
+            has_leader_changed: false,
+            log_offsets: BTreeMap::new(),
+        }
+    }
+
+    pub(in crate::run) fn submit(&mut self, request: &StepRequest, responder: Responder) {
+        match parse_entry(&request.step) {
+            Err(reason) => responder.send(Err(CallError::Refused(reason))),
+            Ok(step) => self.calls.push(OpenCall {
+                step,
+                responder,
+                arrived: Instant::now(),
+                timeout: request.timeout,
+                waits: request.waits,
+                leader: LeaderQuery::default(),
+                listener: None,
+                faults: None,
+                answer: Answer { text: String::new(), json: json!({}) },
+            }),
+        }
+    }
+
+    /// Returns when to advance again. A call is polled less often the longer it waits.
+    pub(in crate::run) fn poll_interval(&self, max: Duration) -> Duration {
+        self.calls.last().map_or(max, |it| (it.arrived.elapsed() / 4).clamp(POLL_INTERVAL_MIN, max))
+    }
+
+    /// Works on each open call, and replies to those that are over. An error is one of the harness.
+    pub(in crate::run) async fn advance(
+        &mut self,
+        cluster: &mut Cluster,
+        nemesis: &mut Nemesis,
+    ) -> Result<()> {
+        let cx = &mut RoundContext { cluster, nemesis };
+        if !self.round.faults.is_empty() {
+            self.last_active = Instant::now();
+        }
+        self.round.apply_due_faults(cx).await?;
+        self.stop_completed(cx).await?;
+        for mut call in std::mem::take(&mut self.calls) {
+            if call.responder.is_cancelled() {
+                self.withdraw(&call, cx).await?;
+                continue;
+            }
+            match self.work_on(&mut call, cx).await {
+                Ok(CallState::Done) => call.responder.send(Ok(call.answer)),
+                Ok(CallState::Waiting(reason)) if call.arrived.elapsed() > call.timeout => {
+                    self.withdraw(&call, cx).await?;
+                    let reason = format!("timed out after {:?}: {reason}", call.timeout);
+                    call.responder.send(Err(CallError::Failed(reason)));
+                }
+                Ok(CallState::Waiting(_)) => self.calls.push(call),
+                Err(error) => call.responder.send(Err(call_error(error)?)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Heals the remaining faults, as the end of a round does.
+    pub(in crate::run) async fn finish(
+        &mut self,
+        cluster: &mut Cluster,
+        nemesis: &mut Nemesis,
+    ) -> Result<()> {
+        self.record_pause();
+        // A fault with a duration would otherwise run its course in a repetition.
+        let cx = &mut RoundContext { cluster, nemesis };
+        self.stop(&self.labels(&|_| true), cx).await?;
+        self.round.heal(cx).await
+    }
+
+    pub(in crate::run) fn take_recording(&mut self) -> Recording {
+        if !self.round.faults.is_empty() {
+            self.record_pause();
+        }
+        Recording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
+    }
+
+    async fn work_on(
+        &mut self,
+        call: &mut OpenCall,
+        cx: &mut RoundContext<'_>,
+    ) -> Result<CallState> {
+        let step = call.step.clone();
+        if let ScenarioStep::Stop(pattern) = &step {
+            return self.heal(pattern, call, cx).await;
+        }
+        if call.faults.is_some() {
+            return self.await_effect(call, cx);
+        }
+        if step.needs_leader() {
+            require_leader(&cx.cluster.plan.suite, &[])?;
+        }
+        if let ScenarioStep::Await(trigger) = &step {
+            return self.await_event(trigger, call, cx);
+        }
+        let fresh = match self.bind(call, cx) {
+            Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
+            Binding::Unchanged => None,
+            Binding::Fresh(bindings) => Some(bindings),
+        };
+        let mut bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
+        validate_step(&step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
+        if let ScenarioStep::Start(fault) = &step {
+            return self.start(fault, fresh, call, cx).await;
+        }
+        self.record_pause();
+        self.rebind(fresh);
+        self.take(step, cx).await.map(|()| CallState::Done)
+    }
+
+    /// Looks for the leader if the step names it, or if a later `await new-leader` must know who led before it.
+    fn bind(&self, call: &mut OpenCall, cx: &RoundContext<'_>) -> Binding {
+        let is_needed = call.step.needs_leader();
+        let is_baseline = call.step.fault().is_some()
+            && (self.round.faults.is_empty() || self.has_leader_changed)
+            && cx.cluster.plan.suite.cluster.supports(Capability::Leader);
+        if !is_needed && !is_baseline {
+            return Binding::Unchanged;
+        }
+        let may_find_leader =
+            !call.leader.has_been_answered || call.arrived.elapsed() < BASELINE_TIMEOUT;
+        match self.round.rebound(std::slice::from_ref(&call.step), &mut call.leader, cx) {
+            Ok(bindings) => Binding::Fresh(bindings),
+            Err(reason) if is_needed || may_find_leader => Binding::Waiting(reason),
+            Err(_) => Binding::Unchanged,
+        }
+    }
+
+    fn rebind(&mut self, fresh: Option<Bindings>) {
+        if let Some(bindings) = fresh {
+            self.round.bindings = bindings;
+            self.has_leader_changed = false;
+            self.record(ScenarioStep::Await(Trigger::Leader));
+        }
+    }
+
+    /// Appends a step that does not wait, and lets the round take it.
+    async fn take(&mut self, step: ScenarioStep, cx: &mut RoundContext<'_>) -> Result<()> {
+        self.note_log_offsets(cx.cluster);
+        self.round.steps_mut().push(step.clone());
+        self.round.take(&step, cx).await?;
+        self.round.next_step();
+        Ok(())
+    }
+
+    /// Appends a step that has already happened.
+    fn record(&mut self, step: ScenarioStep) {
+        self.round.steps_mut().push(step);
+        self.round.next_step();
+    }
+
+    /// Appends a `sleep` for the time that no step accounts for.
+    fn record_pause(&mut self) {
+        let active = self.last_active.saturating_duration_since(self.recorded_until);
+        let pause = self.recorded_until.elapsed().min(active + IDLE_MAX);
+        self.record(ScenarioStep::Sleep(Duration::from_millis(pause.as_millis() as u64 + 1)));
+        self.recorded_until = Instant::now();
+    }
+
+    /// Appends an `await`. The pause before it goes to the next `sleep`, because the event may fall into that pause.
+    fn record_wait(&mut self, trigger: Trigger, since: Instant) {
+        let waited = since.max(self.recorded_until).elapsed();
+        self.awaited += self.recorded_until.elapsed().min(waited + IDLE_MAX);
+        self.recorded_until += waited;
+        self.record(ScenarioStep::Await(trigger));
+    }
+}
+
+/// Separates the errors of one call from those that end the run.
+fn call_error(error: anyhow::Error) -> Result<CallError> {
+    if let Some(Mistake { message, help, path }) = error.downcast_ref() {
+        let key = path.iter().rev().find_map(|step| match step {
+            Step::Key(key) if key != "start" => Some(format!("{key}: ")),
+            _ => None,
+        });
+        let key = key.unwrap_or_default();
+        let help = help.as_ref().map(|it| format!("; {it}")).unwrap_or_default();
+        return Ok(CallError::Refused(format!("{key}{message}{help}")));
+    }
+    error
+        .downcast()
+        .map(|ImpossibleStep(reason)| CallError::Refused(reason))
+        .or_else(anyhow::Error::downcast)
+}

@@ -1,0 +1,115 @@
+//! The exit code, the recorded result and the saved suite of a session.
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::{Running, SMALL, schism, up, workspace};
+use crate::leftovers::processes_of;
+use crate::workspace::{Workspace, assert_has, expect};
+
+const WORKLOAD: &str = "workloads:
+  - { workload: { register: { keys: 1, ops-per-key: 100000 } }, clients: 3, placement: per-node, rate: 100, timeout: 10s }
+phases: { warm-up: 100ms, faults: 1s, recovery: 100ms, quiesce: 60s }
+";
+
+/// Each side keeps reading while the other one writes.
+const STALE_READ: &str = "
+    ctl partition n1
+    for round in 1 2 3 4 5; do
+        ctl await operations 2 'names=[write]' nodes=n2
+        ctl await operations 2 'names=[read]' nodes=n1
+    done
+    ctl heal";
+
+fn with_workload(cluster: &str) -> Workspace {
+    let workspace = workspace();
+    workspace.write("small.yaml", &format!("{cluster}{WORKLOAD}"));
+    workspace
+}
+
+#[test]
+fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
+    let workspace = workspace();
+    let output = up(&workspace, "", "prints n1,n2,n3,n4,n5 echo $SCHISM_NODE_NAMES", 0);
+    assert_has(&output, "Not checked");
+    assert_eq!(workspace.totals("runs/dynamo/latest"), "1 unknown");
+    assert!(!workspace.read("runs/dynamo/latest/findings.json").contains("\"valid\""));
+    workspace.schism("report runs/dynamo/latest", 2);
+    up(&workspace, "small.yaml", "exit 42", 42);
+}
+
+#[test]
+fn a_crash_without_a_workload_is_announced_and_recorded() {
+    let workspace = workspace();
+    let mark = format!("live-{}", std::process::id());
+    let mut command = schism(&workspace, "up small.yaml");
+    command.env("SCHISM_RUN", &mark).stderr(std::fs::File::create(workspace.path("log")).unwrap());
+    let cluster = Running::start(&mut command, "true");
+    let node = processes_of(&mark).into_iter().find(|it| it.command.contains("nodes/n2/")).unwrap();
+    kill(Pid::from_raw(node.pid.cast_signed()), Signal::SIGKILL).unwrap();
+    expect(&mut schism(&workspace, "ctl await exit n2"), 0);
+    assert_has(&expect(&mut schism(&workspace, "ctl status"), 0).out, "crashed");
+    assert_has(&expect(&mut schism(&workspace, "ctl heal"), 1).err, "n2 has crashed");
+    cluster.finish();
+    assert_has(&workspace.read("log"), "warning: n2 has crashed");
+    assert_eq!(workspace.totals("runs/small/latest"), "1 invalid");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_correct_store_is_valid_despite_the_users_writes_unless_the_command_fails() {
+    let workspace = with_workload(&SMALL.replace("r: 1, w: 1", "r: 2, w: 2"));
+    let script = "
+        ctl kill n3
+        for key in 0 1 0 1 0 1 0 1; do
+            prints OK resp $SCHISM_N1 SET register:$key 987654321
+            ctl await operations 2
+        done";
+    assert_has(&up(&workspace, "small.yaml", script, 0), "Valid.");
+    up(&workspace, "small.yaml --results failed", "exit 3", 3);
+    assert_eq!(workspace.totals("failed"), "1 invalid, 1 unknown");
+    assert_has(&workspace.read("failed/junit.xml"), "The command failed with exit code 3");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_stale_read_by_hand_is_invalid_and_its_saved_suite_finds_it_again() {
+    let workspace = with_workload(SMALL);
+    assert_has(&up(&workspace, "small.yaml", STALE_READ, 1), "stale read");
+    let repeated = workspace.schism("run runs/small/latest/suite.yaml", 1).both();
+    assert_has(&repeated, "stale read");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_known_failure_passes_unless_the_command_fails() {
+    let workspace = workspace();
+    workspace.suite("bad", "200ms", "! mkdir failed-once");
+    let output = up(&workspace, "bad.yaml", "eventually test -d failed-once", 1);
+    workspace.list_suggested_failures("bad.yaml", &output);
+    for code in [0, 5] {
+        std::fs::remove_dir(workspace.path("failed-once")).unwrap();
+        up(&workspace, "bad.yaml", &format!("eventually test -d failed-once; exit {code}"), code);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_replay_makes_the_random_choices_of_the_session() {
+    let workspace = workspace();
+    let script = "
+        for round in 1 2 3 4; do
+            ctl partition 'shapes=[random]'
+            exits 254 'without disk' ctl power-loss
+        done";
+    let partitions = || {
+        let history = workspace.history("small");
+        let faults = history.faults().into_iter().filter(|it| it.kind == "partition");
+        faults.map(|it| it.description).collect::<Vec<_>>()
+    };
+    up(&workspace, "small.yaml --without disk", script, 0);
+    let original = partitions();
+    assert_eq!(original.len(), 4);
+    workspace.schism("replay runs/small/latest", 2);
+    assert_eq!(partitions(), original);
+}
