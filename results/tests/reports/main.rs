@@ -21,6 +21,7 @@ mod script;
 mod snapshot;
 #[cfg(test)]
 mod stalls;
+mod store_events;
 #[cfg(test)]
 mod stories;
 #[cfg(test)]

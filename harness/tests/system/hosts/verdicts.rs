@@ -69,7 +69,7 @@ fn stale_reads_are_found_on_hosts_of_which_one_is_the_jump_host_of_another() {
         assert!(printed.contains(expected), "{expected} is not in {printed}");
     }
     assert_eq!(rules(), before);
-    for file in ["node.log", "node.yaml", "marks", "exit"] {
+    for file in ["node.log", "node.yaml", "marks", "store-events", "exit"] {
         let text = fs::read_to_string(lab.path("runs/stale-reads/latest/nodes/n2").join(file));
         assert!(text.is_ok_and(|text| !text.is_empty()), "{file} is not in the run directory");
     }

@@ -3,6 +3,7 @@
 mod calls;
 mod external;
 mod lifetime;
+mod mechanisms;
 mod verdicts;
 
 use std::io::{BufRead, BufReader};

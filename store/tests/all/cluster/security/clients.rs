@@ -37,6 +37,7 @@ async fn a_client_has_exactly_the_rights_of_its_last_successful_login() {
     let cases = [
         ("PING; SET a 1; HELLO 3; INFO; MULTI", "-NOAUTH -NOAUTH -NOAUTH -NOAUTH -NOAUTH"),
         ("AUTH wrong; GET a; AUTH default; GET a", "-WRONGPASS -NOAUTH +OK $-1"),
+        ("KV.INSPECT a; AUTH writer old; KV.INSPECT a", "-NOAUTH +OK -NOPERM"),
         ("AUTH nobody old; GET a", "-WRONGPASS -NOAUTH"),
         ("AUTH old; TYPE a; SCAN 0; EXPIRE a 1; INCR a", "+OK +none -NOPERM -NOPERM"),
         (
@@ -60,6 +61,11 @@ async fn a_client_has_exactly_the_rights_of_its_last_successful_login() {
         (&large, "+OK +OK"),
     ];
     join_all(cases.map(|(commands, expected)| assert_replies(&fleet, commands, expected))).await;
+
+    assert_has(
+        &exchange(connect(&fleet).await, "AUTH old\r\nKV.INSPECT a\r\nQUIT\r\n").await,
+        "replicas:",
+    );
 
     for input in ["*17\r\n", "*1\r\n$4097\r\n", &"x".repeat(4097), "AUTH old\r\nRESET\r\n*17\r\n"] {
         assert_has(&exchange(connect(&fleet).await, input).await, "-NOAUTH");
