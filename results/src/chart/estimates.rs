@@ -37,7 +37,7 @@ pub(crate) fn estimates(
         let centre = place((estimate.x, estimate.y));
         if !estimate.label.is_empty() {
             taken.push(centre);
-let spot = free_spot(centre, &taken);
+            let spot = free_spot(centre, &taken);
             taken.push(spot);
             svg.line("leader", centre, spot);
             labels.push(((centre.0 + 3.0, spot.1 + 3.0), &estimate.label));

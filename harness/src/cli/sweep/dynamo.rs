@@ -78,7 +78,8 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
 
 /// Names each check and each unchecked subject once, instead of for each of some thirty keyspaces.
 fn condense(mut scope: Scope) -> Scope {
-    let before = |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
+    let before =
+        |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
     scope.checked = scope.checked.iter().map(|it| before(" (", it)).unique().collect();
     scope.not_checked = scope.not_checked.into_iter().unique_by(|it| before(": ", it)).collect();
     scope

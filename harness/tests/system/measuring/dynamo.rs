@@ -21,8 +21,10 @@ fn count(share: &Value) -> u64 {
 #[ignore = "slow tier"]
 fn the_textbook_tradeoffs_are_measured() {
     let scratch = Scratch::new();
-    let output =
-        scratch.command(&format!("{SMALL} --w 1,3 --fault kill --rate 45 --lasting 2s")).output().unwrap();
+    let output = scratch
+        .command(&format!("{SMALL} --w 1,3 --fault kill --rate 45 --lasting 2s"))
+        .output()
+        .unwrap();
     let results = results(&scratch);
     // A busy machine may leave too few samples of a figure.
     let is_complete = results["gaps"][0].is_null();
