@@ -94,6 +94,8 @@ const TARGET_SUITES: &[&str] = &[
     "mongodb-shard-join",
     "rabbitmq-quorum",
     "zookeeper",
+    "garage",
+    "minio",
 ];
 
 /// The size of a long test, which its environment variable overrides.

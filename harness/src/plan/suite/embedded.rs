@@ -103,7 +103,10 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "consul-deposed-leader"
     "garage"
     "garage-degraded"
+    "garage-modes"
     "minio"
+    "minio-restart"
+    "minio-power-loss"
 );
 
 /// Benchmarks, which only `schism bench` takes.

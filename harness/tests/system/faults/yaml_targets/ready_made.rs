@@ -1,4 +1,5 @@
-//! Tests how runs find the ready-made clients, and runs Consul's. `.ci/old-releases` runs the others.
+//! Tests how runs find the ready-made clients, and runs Consul, Garage and MinIO. `.ci/old-releases`
+//! runs the others.
 
 use serde_json::json;
 
@@ -75,4 +76,66 @@ fn a_missing_driver_is_named_before_a_server_starts() {
     assert_has(&without_python("run mysql-serializable", 255).err, "pip install pymysql");
     assert_has(&without_python("targets", 0).out, "its client needs: pip install kazoo");
     assert_has(&without_python("targets mysql_client.py", 0).out, "import pymysql");
+}
+
+/// The isolated node gets many clients, because each write there blocks one.
+const GARAGE_SUITE: &str = r#"
+suite: test
+cluster:
+  nodes: 3
+  target: { like: garage, files: { more.toml: 'consistency_mode = "MODE"' } }
+workloads:
+  - workload: { register: { keys: 1, read-ratio: 0.7, checkers: [stale-reads] } }
+    clients: 45
+    placement: per-node
+    rate: 45
+    timeout: 3s
+phases: { warm-up: 1s, faults: 5s, recovery: 1s, quiesce: 10s }
+timeouts: { startup: 2m, setup: 2m, connect: 20s, recovery: 3m, final-reads: 2m }
+faults:
+  - partition: { shapes: [isolate], at: 0s, lasting: 5s }
+"#;
+
+#[test]
+#[ignore = "slow tier"]
+fn an_isolated_garage_node_serves_old_values_only_in_degraded_mode() {
+    require::target(&["garage"]);
+    let here = Workspace::new();
+    here.write("consistent.yaml", &GARAGE_SUITE.replace("MODE", "consistent"));
+    assert_has(&here.schism("run consistent.yaml --seed 1", 0).out, "no local reads");
+    here.write("degraded.yaml", &GARAGE_SUITE.replace("MODE", "degraded"));
+    assert_has(&here.schism("run degraded.yaml --seed 1", 1).out, "stale read");
+}
+
+/// Uses every request of the S3 client.
+const S3_SUITE: &str = "
+suite: test
+cluster: { nodes: 1, target: TARGET }
+workloads:
+  - { workload: { cas-register: { keys: 1, read-ratio: 0.2, cas-ratio: 0.9 } }, clients: 1, rate: 40, timeout: 1m }
+  - { workload: { register: { delete-ratio: 0.3, long-values: true } }, clients: 1, rate: 20, timeout: 1m }
+  - { workload: { set: {} }, clients: 1, rate: 20, timeout: 1m }
+phases: { warm-up: 4s, faults: 0s, recovery: 0s, quiesce: 1m }
+timeouts: { startup: 2m, setup: 2m }
+";
+
+#[test]
+#[ignore = "slow tier"]
+fn minio_serves_every_workload_of_the_s3_client() {
+    require::target(&["minio"]);
+    let here = Workspace::new();
+    here.write("suite.yaml", &S3_SUITE.replace("TARGET", "minio"));
+    here.schism("run suite.yaml --seed 1", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn compare_and_set_on_garage_is_refused_rather_than_invalid() {
+    require::target(&["garage"]);
+    let here = Workspace::new();
+    here.write("declared.yaml", &S3_SUITE.replace("TARGET", "garage"));
+    assert_has(&here.schism("run declared.yaml", 254).err, "needs `cas`");
+    // A target that names its client does not inherit `operations`.
+    here.write("probed.yaml", &S3_SUITE.replace("TARGET", "{ like: garage, client: s3 }"));
+    assert_has(&here.schism("run probed.yaml", 255).err, "ignores If-Match");
 }
