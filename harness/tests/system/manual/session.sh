@@ -1,7 +1,7 @@
 # Plays a shell session. Each argument is a command, followed by lines that its output must have.
 
-# Leaves out what differs between runs: times, alignment, and which replica is the source of a repair.
-normalize() { sed -E 's/^ *[0-9]+\.[0-9]{3} //; s/^ *n[0-9] +~ sends/sends/; s/ +/ /g; s/^ | $//g'; }
+# Leaves out what differs between runs: times, addresses, alignment, and which replica is the source of a repair.
+normalize() { sed -E 's/^ *[0-9]+\.[0-9]{3} //; s/^ *n[0-9] +~ sends/sends/; s/ [0-9.]+:[0-9]+ / /; s/ +/ /g; s/^ | $//g'; }
 
 # Prints the lines of $1 that the output lacks, and succeeds if there are any.
 missing() { normalize <<<"$1" | grep . | grep -vxFf <(normalize <output); }

@@ -119,6 +119,9 @@ impl fmt::Display for StoreEvent {
                 write!(f, "applies a hint of {key} to its own copy")
             }
             Mechanism::HintHandedOff => write!(f, "hands off a hint of {key} to {peer}"),
+            Mechanism::ReadRepair if peer == self.node => {
+                write!(f, "updates its own copy of {key} by read repair")
+            }
             Mechanism::ReadRepair => write!(f, "sends {key} to {peer} by read repair"),
             Mechanism::MerkleRepair => write!(f, "sends {key} to {peer} by Merkle repair"),
             Mechanism::Sibling => write!(f, "keeps a new sibling of {key}"),
