@@ -31,7 +31,7 @@ pub(super) fn table(names: &[&str], numbers: &[&str], mut rows: Vec<Vec<String>>
 impl Sweep {
     /// Returns the verdict of each row on each property under `fault`, and its share of stale reads.
     pub(super) fn verdict_table(&self, fault: &Heading) -> Table {
-        let properties = self.under(fault).flat_map(|cell| &cell.promises);
+        let properties = self.under(fault).flat_map(Cell::properties);
         let labels = properties.map(Promise::label).unique().collect_vec();
         let rows = self.under(fault).map(|cell| {
             let verdicts = labels.iter().map(|&label| {

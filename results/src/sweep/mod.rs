@@ -234,6 +234,13 @@ impl Cell {
         Some(format!("{} were answered without any fault", shares.join(" and ")))
     }
 
+    /// Returns the entries that summaries show. Missing evidence shows as unknown properties.
+    fn properties(&self) -> impl Iterator<Item = &Promise> {
+        self.promises
+            .iter()
+            .filter(|it| it.name != Promise::EVIDENCE || it.verdict == Verdict::Invalid)
+    }
+
     fn stale_reads(&self) -> Proportion {
         let reads = self.staleness.as_ref().map_or(0, |it| it.reads);
         Proportion::new((self.stale_share().unwrap_or(0.0) * reads as f64).round() as u64, reads)
@@ -252,6 +259,8 @@ impl Cell {
 impl Promise {
     /// The name of the unknown entry that a cell has if [its baseline fails](Samples::baseline_fails).
     pub const BASELINE: &str = "baseline";
+    /// The name of the entry that says whether the runs had the evidence that a valid run needs.
+    pub const EVIDENCE: &str = "evidence";
 
     /// Whether the promise was broken although theory guarantees it.
     pub fn contradicts_theory(&self) -> bool {

@@ -20,6 +20,7 @@ use checker::{Distribution, FaultWindow, Function, History, Operation, Outcome};
 use super::proportion::Z;
 use super::{Clients, Proportion, Service, Side, Staleness};
 use crate::counterexample::transaction;
+use crate::latency::estimates;
 use crate::latency::percentiles::{Latencies, Percentile};
 use crate::run::measured::{due, latency};
 use crate::run::{load, windows};
@@ -40,6 +41,8 @@ pub struct Samples {
     /// Reads and writes of each side.
     sides: BTreeMap<Side, [Operations; 2]>,
     staleness: Vec<Distribution>,
+    /// Measured and estimated latencies under the faults, or of the whole run if it had none.
+    pub(super) spectrum: Latencies,
     due: u64,
     late: u64,
 }
@@ -71,6 +74,11 @@ impl Samples {
         let is_faulty = |it: &Period<'_>, began| it.fault.is_some() && it.due.contains(&began);
         let counts = |began| faults.is_empty() || periods.iter().any(|it| is_faulty(it, began));
         self.staleness.push(checker::Staleness::new(keyspace).distribution_at(history, counts));
+        for sample in estimates::measured(history).chain(estimates::of_history(history)) {
+            if sample.workload == keyspace && counts(sample.due) {
+                self.spectrum.record_many(sample.latency, sample.count);
+            }
+        }
     }
 
     /// Adds the operations in the history. Returns the share of reads among them.

@@ -95,7 +95,7 @@ impl Sweep {
         if self
             .cells
             .iter()
-            .flat_map(|it| &it.promises)
+            .flat_map(Cell::properties)
             .any(|it| it.is_kept() && !it.is_guaranteed())
         {
             notes.push(
@@ -139,7 +139,7 @@ impl Sweep {
     /// Lists the properties that `is_meant` selects, if there are any.
     fn listed(&self, title: &str, is_meant: fn(&Cell, &Promise) -> bool) -> Option<String> {
         let mut places = self.cells.iter().filter_map(|cell| {
-            let meant = cell.promises.iter().filter(|it| is_meant(cell, it));
+            let meant = cell.properties().filter(|it| is_meant(cell, it));
             let labels = meant.map(Promise::label).join(", ");
             (!labels.is_empty()).then(|| format!("{} ({labels})", self.cell_name(cell)))
         });

@@ -71,6 +71,19 @@ fn staleness_is_that_of_the_reads_during_the_fault() {
 }
 
 #[test]
+fn the_page_overlays_spectra_that_include_answers_after_the_healing() {
+    let mut sweep = sweep("first", "cut");
+    sweep.cells.push(Cell { configuration: "second".to_owned(), ..sweep.cells[0].clone() });
+    let scratch = tempfile::tempdir().unwrap();
+    sweep.write_with(scratch.path(), "", &[samples(), samples()]).unwrap();
+    let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
+    let (_, section) = page.split_once("Latency by percentile").unwrap();
+    let (figure, _) = section.split_once("</figure>").unwrap();
+    assert!(figure.contains("</i>first") && figure.contains("</i>second"), "{figure}");
+    assert!(figure.contains("max 1.7"), "{figure}");
+}
+
+#[test]
 fn a_share_has_its_wilson_interval() {
     let interval = |count, total| format!("{:.4?}", Proportion::new(count, total).interval());
     assert_eq!(interval(81, 263), "[0.2553, 0.3662]");

@@ -16,7 +16,7 @@ use super::theory;
 use crate::trials::Outcome;
 
 /// The checkers that say whether a keyspace was tested, which is no property of the database.
-const PRECONDITIONS: [&str; 2] = ["activity", "evidence"];
+const PRECONDITIONS: [&str; 2] = ["activity", Promise::EVIDENCE];
 /// The checker of nodes that ended by themselves, which no configuration may do.
 const CRASHES: &str = "crashes";
 
@@ -61,7 +61,7 @@ impl<'c> Tally<'c> {
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
-        let checkers = findings.filter(|it| is_property(it)).map(|it| &it.checker).unique();
+        let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
         let mut promises = checkers.map(|checker| self.property(keyspace, checker)).collect_vec();
         if samples.baseline_fails() {
             mark_failing_baseline(&mut promises);
@@ -105,6 +105,11 @@ fn mark_failing_baseline(properties: &mut Vec<Promise>) {
 fn is_property(finding: &Finding) -> bool {
     finding.verdict == Verdict::Invalid
         || finding.keyspace.is_some() && !PRECONDITIONS.contains(&finding.checker.as_str())
+}
+
+/// Whether a finding has an entry in its cell, and so in the JSON and CSV files.
+fn is_listed(finding: &Finding) -> bool {
+    is_property(finding) || finding.keyspace.is_some() && finding.checker == Promise::EVIDENCE
 }
 
 impl Run {
@@ -187,7 +192,12 @@ pub(super) mod tests {
         let verdicts = cell.promises.iter().map(|it| (it.name.as_str(), it.verdict)).collect_vec();
         assert_eq!(
             verdicts,
-            [("linearizability", Invalid), ("lost-writes", Unknown), ("baseline", Unknown)]
+            [
+                ("linearizability", Invalid),
+                ("lost-writes", Unknown),
+                ("evidence", Unknown),
+                ("baseline", Unknown)
+            ]
         );
         assert_eq!(cell.failing_baseline().unwrap(), "0% of reads were answered without any fault");
     }
