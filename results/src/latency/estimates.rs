@@ -4,6 +4,9 @@
 //! counts from when it was due until its node's first answer after the client gave up. If the node never answers again,
 //! it counts until the end of the observation, which is a *lower bound*.
 //!
+//! A node can answer reads while writes stall, or one workload and not another. So consecutive timeouts of a workload's
+//! reads or writes on a node are one stall, which only an answer after the last of them ends.
+//!
 //! An error reply is an answer, but has no latency: a server could otherwise improve its percentiles by refusing work.
 
 use std::borrow::Cow;
@@ -11,6 +14,7 @@ use std::collections::BTreeMap;
 
 use checker::{Function, History, Operation, Outcome};
 
+use crate::counterexample::transaction::is_read_only;
 use crate::run::measured::{due, latency};
 use crate::run::{load, windows};
 use crate::text::wording;
@@ -104,9 +108,7 @@ pub(crate) fn measured(history: &History) -> impl Iterator<Item = Sample<'_>> {
 pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
     let answers = Answers::of(history);
     let mut samples = Vec::new();
-    let calls = history.operations().iter().filter(|it| it.f != Function::ReadReplica);
-    for operation in calls.filter(|it| is_unanswered(it)) {
-        let gave_up = operation.ended.unwrap_or(u64::MAX);
+    for (operation, gave_up) in stalled(history) {
         let (end, basis) = answers.first_since(gave_up, operation.node.as_slice());
         samples.push(Sample::of(operation, end.saturating_sub(due(operation)), basis));
     }
@@ -133,6 +135,25 @@ pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
         }
     }
     samples
+}
+
+/// Returns each unanswered operation, with the time of the last timeout of its stall.
+fn stalled(history: &History) -> Vec<(&Operation, u64)> {
+    let ended = |operation: &Operation| operation.ended.unwrap_or(u64::MAX);
+    let mut calls: Vec<&Operation> =
+        history.operations().iter().filter(|it| it.f != Function::ReadReplica).collect();
+    calls.sort_by_key(|it| ended(it));
+    let mut last_timeouts = BTreeMap::new();
+    let mut stalled = Vec::new();
+    for call in calls.into_iter().rev() {
+        let lane = (&call.node, wording::workload(call), is_read_only(call));
+        if is_unanswered(call) {
+            stalled.push((call, *last_timeouts.entry(lane).or_insert_with(|| ended(call))));
+        } else {
+            last_timeouts.remove(&lane);
+        }
+    }
+    stalled
 }
 
 impl Sample<'_> {

@@ -52,3 +52,19 @@ fn unanswered_operations_count_until_their_own_node_next_answers() {
         assert!(text.contains(comment), "{text}");
     }
 }
+
+#[test]
+fn answered_reads_do_not_end_a_stall_of_writes() {
+    // Writes time out until 8 s, and once more at 12 s.
+    let events = (0..15_u64).flat_map(|second| {
+        let outcome = if second < 8 || second == 11 { "info" } else { "ok" };
+        let steps = [(0, 0, "write", "invoke"), (997, 0, "write", outcome), (998, 1, "read", "invoke"), (999, 1, "read", "ok")];
+        steps.map(|(ms, client, f, kind)| {
+            let time = (second * 1000 + ms) * 1_000_000;
+            json!({ "time": time, "process": second * 2 + client, "type": kind, "f": f, "key": "k:1", "value": 1 })
+        })
+    });
+    let history = History::parse(events.format("\n").to_string().as_bytes()).unwrap();
+    let found = read_back(&LatencyLog::of(&history).encode(jiff::Timestamp::UNIX_EPOCH).unwrap());
+    assert!((found["k.write"].1 - 8000.0).abs() < 20.0, "{found:?}");
+}

@@ -7,7 +7,7 @@ use checker::Verdict;
 use results::Percentiles;
 use results::bench::{Recording, Step};
 use tokio::time::Instant;
-use workloads::bench::{Operations, Response};
+use workloads::bench::{Kind, Operations, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
@@ -23,8 +23,8 @@ const MS: Duration = Duration::from_millis(1);
 const NODES: usize = 2;
 const CONNECTIONS: usize = 64;
 
-/// Maps a node and the millisecond of a request to the millisecond of its reply.
-type ReplyTime<'r> = &'r dyn Fn(usize, u32) -> u32;
+/// Maps a request and the millisecond of its sending to the millisecond of its reply.
+type ReplyTime<'r> = &'r dyn Fn(InFlight, u32) -> u32;
 
 struct Simulation<'r> {
     start: Instant,
@@ -50,7 +50,7 @@ impl Simulation<'_> {
                 }
                 if connection.is_none() {
                     let flight = demand.take(index % NODES, now, now);
-                    *connection = flight.map(|it| (it, (self.reply_time)(it.node, self.now_ms)));
+                    *connection = flight.map(|it| (it, (self.reply_time)(it, self.now_ms)));
                 }
             }
             demand.tick(now);
@@ -123,13 +123,27 @@ async fn a_stall_has_its_full_length_within_a_step_and_across_both_of_its_ends()
 
 #[tokio::test(start_paused = true)]
 async fn the_answers_of_another_node_do_not_end_a_stall() {
-    let recording = measure(&|node, sent_ms| match node {
+    let recording = measure(&|request, sent_ms| match request.node {
         0 => reply_after(2000..18_000, sent_ms),
         _ => sent_ms + 1,
     });
     let estimated = Step::of(&recording).estimated.unwrap();
     assert_eq!((estimated.count, estimated.lower_bounds), (recording.troubles.failed, 0));
     assert_eq!(estimated.latency_us.max.unwrap() / 100_000, 160, "{estimated:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn answered_reads_do_not_end_a_stall_of_writes() {
+    for end_ms in [10_000, 18_000] {
+        let recording = measure(&|request, sent_ms| match request.operation.kind {
+            Kind::Read => sent_ms + 1,
+            _ => reply_after(2000..end_ms, sent_ms),
+        });
+        let estimated = Step::of(&recording).estimated.unwrap();
+        let max_ms = estimated.latency_us.max.unwrap() / 1000;
+        assert!(max_ms.abs_diff(u64::from(end_ms) - 2000) < 100, "{estimated:?}");
+        assert_eq!(estimated.lower_bounds, 0);
+    }
 }
 
 #[tokio::test(start_paused = true)]

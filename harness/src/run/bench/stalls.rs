@@ -5,6 +5,8 @@
 //! └────────────── estimate ──┘
 //! ```
 //!
+//! Reads and writes stall separately: a node that waits for its disk or for a write quorum still answers reads.
+//!
 //! All connections share one schedule, so a shed operation has no node and waits for any. If a stall outlasts its step,
 //! [`Probing`] finds its end. Operations that were due at about the same time are grouped, which bounds the memory.
 
@@ -20,11 +22,18 @@ use super::connection::{Demand, InFlight};
 /// A backlog with more groups halves its resolution. This must exceed the number of slots of a step.
 const GROUPS_MAX: usize = 8192;
 
+/// The reads or the writes of one node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Lane {
+    node: usize,
+    is_write: bool,
+}
+
 /// The operations of one step that wait for an estimate.
 pub(super) struct Stalls {
     start: Instant,
-    /// The backlog of each silent node. That of shed operations has the key `None`.
-    backlogs: BTreeMap<Option<usize>, Backlog>,
+    /// The backlog of each silent lane. That of shed operations has the key `None`.
+    backlogs: BTreeMap<Option<Lane>, Backlog>,
     estimates: Estimates,
 }
 
@@ -42,6 +51,14 @@ struct Group {
     count: u64,
 }
 
+impl Lane {
+    #[inline]
+    pub(super) fn of(flight: InFlight) -> Lane {
+        let is_read = matches!(flight.operation.kind, Kind::Read | Kind::Scan);
+        Lane { node: flight.node, is_write: !is_read }
+    }
+}
+
 impl Stalls {
     pub(super) fn new(start: Instant) -> Stalls {
         Stalls { start, backlogs: BTreeMap::new(), estimates: Estimates::default() }
@@ -51,9 +68,9 @@ impl Stalls {
         self.backlogs.is_empty()
     }
 
-    /// Adds an operation that `node` did not answer, or without a node one that was shed.
-    pub(super) fn add(&mut self, node: Option<usize>, slot: Slot, due: Instant) {
-        let backlog = self.backlogs.entry(node).or_default();
+    /// Adds an operation that got no answer in `lane`, or without a lane one that was shed.
+    pub(super) fn add(&mut self, lane: Option<Lane>, slot: Slot, due: Instant) {
+        let backlog = self.backlogs.entry(lane).or_default();
         backlog.merge(slot, Group { due: due - self.start, count: 1 });
         while backlog.groups.len() > GROUPS_MAX {
             backlog.shift += 1;
@@ -63,11 +80,11 @@ impl Stalls {
         }
     }
 
-    /// Estimates the operations that waited for this answer of `node`.
+    /// Estimates the operations that waited for this answer in `lane`.
     #[inline]
-    pub(super) fn note_answer(&mut self, node: usize, now: Instant) {
+    pub(super) fn note_answer(&mut self, lane: Lane, now: Instant) {
         if !self.is_empty() {
-            self.estimate(Some(node), now);
+            self.estimate(Some(lane), now);
             self.estimate(None, now);
         }
     }
@@ -75,22 +92,27 @@ impl Stalls {
     /// Returns all estimates. Those of operations that still wait are lower bounds.
     pub(super) fn finish(mut self, now: Instant) -> Estimates {
         let resolved = self.estimates.count();
-        while let Some((&node, _)) = self.backlogs.first_key_value() {
-            self.estimate(node, now);
+        while let Some((&lane, _)) = self.backlogs.first_key_value() {
+            self.estimate(lane, now);
         }
         self.estimates.lower_bounds = self.estimates.count() - resolved;
         self.estimates
     }
 
-    fn estimate(&mut self, node: Option<usize>, now: Instant) {
-        let Some(backlog) = self.backlogs.remove(&node) else { return };
+    fn estimate(&mut self, lane: Option<Lane>, now: Instant) {
+        let Some(backlog) = self.backlogs.remove(&lane) else { return };
         for ((_, slot), group) in backlog.groups {
             self.estimates.record(slot, now - (self.start + group.due), group.count);
         }
     }
 
-    fn waits_for(&self, node: usize) -> bool {
-        self.backlogs.contains_key(&Some(node)) || self.backlogs.contains_key(&None)
+    /// Returns a request to `node` for whose answer operations wait. It is a write only if writes are waiting.
+    fn probe_for(&self, node: usize) -> Option<Operation> {
+        let is_silent = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
+        if is_silent(false) || self.backlogs.contains_key(&None) {
+            return Some(Operation { kind: Kind::Read, request: Request::Get(0) });
+        }
+        is_silent(true).then_some(Operation { kind: Kind::Update, request: Request::Put(0) })
     }
 }
 
@@ -103,7 +125,7 @@ impl Backlog {
     }
 }
 
-/// Sends one unmeasured read at a time to each silent node, until it answers or the deadline passes.
+/// Sends one unmeasured request at a time to each silent node, until it answers or the deadline passes.
 pub(super) struct Probing<'s> {
     stalls: &'s mut Stalls,
     deadline: Instant,
@@ -119,16 +141,15 @@ impl Probing<'_> {
 
 impl Demand for Probing<'_> {
     fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
-        let is_needed = now < self.deadline && self.stalls.waits_for(node);
-        let operation = Operation { kind: Kind::Read, request: Request::Get(0) };
+        let operation = self.stalls.probe_for(node)?;
         let probe = InFlight { operation, node, due: now, sent: now };
-        (is_needed && self.probed.insert(node)).then_some(probe)
+        (now < self.deadline && self.probed.insert(node)).then_some(probe)
     }
 
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
         self.probed.remove(&flight.node);
         if !matches!(response, Response::Failed(error) if reports_no_reply(&error)) {
-            self.stalls.note_answer(flight.node, now);
+            self.stalls.note_answer(Lane::of(flight), now);
         }
     }
 

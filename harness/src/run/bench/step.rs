@@ -19,7 +19,7 @@ use workloads::bench::{Kind, Operations, Protocol, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
-use super::stalls::Stalls;
+use super::stalls::{Lane, Stalls};
 use crate::plan::bench::{Benchmark, Intervals};
 use crate::plan::suite::Rate;
 use crate::run::arrivals::{LATE, Times};
@@ -147,10 +147,10 @@ impl Demand for Measurement<'_> {
             if reports_no_reply(error) {
                 return self.abandon(flight, error, now);
             }
-            self.stalls.note_answer(flight.node, now);
+            self.stalls.note_answer(Lane::of(flight), now);
             return self.count_failure(flight, error);
         }
-        self.stalls.note_answer(flight.node, now);
+        self.stalls.note_answer(Lane::of(flight), now);
         self.operations.complete(flight.operation, true);
         self.recording.completed += u64::from(self.measured.contains(&now));
         let Some(interval) = self.interval_of(flight.due) else { return };
@@ -165,7 +165,7 @@ impl Demand for Measurement<'_> {
         self.count_failure(flight, error);
         if let Some(interval) = self.interval_of(flight.due) {
             let slot = Slot::new(interval, Some(flight.operation.kind as usize));
-            self.stalls.add(Some(flight.node), slot, flight.due);
+            self.stalls.add(Some(Lane::of(flight)), slot, flight.due);
         }
     }
 
