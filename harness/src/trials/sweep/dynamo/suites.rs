@@ -80,6 +80,8 @@ impl DynamoTable {
                 "keyspaces": settings.collect::<Map<_, _>>(),
             },
             "workloads": keyspaces.iter().map(|&it| self.load(it, fault, nodes)).collect::<Value>(),
+            // A new node serves only after one request timeout, and after round trips for each keyspace.
+            "timeouts": { "startup": "2m" },
             // Replicas cannot be seen to converge while clients write.
             "phases": { "warm-up": warm_up, "faults": "0s", "recovery": "0s", "quiesce": "30s" },
         });
