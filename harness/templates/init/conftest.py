@@ -66,5 +66,6 @@ def cluster() -> Iterator[Cluster]:
         pytest.fail("this test needs a cluster: schism up TARGET -- pytest", pytrace=False)
     running = Cluster()
     yield running
+    running.ctl("resume-clients", "all")
     running.ctl("heal")
     running.wait_for("convergence")

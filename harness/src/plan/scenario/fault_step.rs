@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::plan::fault::selector::{Bindings, refers_to_leader};
+use crate::plan::fault::selector::{Bindings, Selector, State, refers_to_leader};
 use crate::plan::fault::{AnyFault, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window};
 use crate::plan::suite::{Mistake, Suite};
 
@@ -68,6 +69,30 @@ impl FaultStep {
             keys.insert("as".to_owned(), json!(label));
         }
         self.label = label;
+    }
+
+    /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
+    /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite.
+    pub(crate) fn resolve_overlapping_selectors(
+        &mut self,
+        bindings: &Bindings,
+        suite: &Suite,
+    ) -> Result<(), Mistake> {
+        // Names, `new-leader` and the positions in the order of the members vary independently of each other.
+        let family = |word: &String| Selector::parse(word).state().map(|it| it == State::NewLeader);
+        let mut bound = self.bind(bindings, suite)?;
+        let mut sides = bound.selectors();
+        sides.retain(|(_, nodes)| !nodes.is_empty());
+        if sides.len() < 2 || self.spec.selector_words().iter().map(family).all_equal() {
+            return Ok(());
+        }
+        let keys = self.written.values_mut().next().expect("a step has one fault");
+        for (key, lists) in &sides.into_iter().chunk_by(|(key, _)| *key) {
+            let lists = lists.map(|(_, nodes)| json!(nodes)).collect_vec();
+            keys.insert(key.to_owned(), if key == "groups" { json!(lists) } else { json!(lists[0]) });
+        }
+        *self.spec = bound;
+        Ok(())
     }
 
     /// Draws the acts with the nodes of one round.

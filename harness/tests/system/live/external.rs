@@ -40,6 +40,8 @@ fn the_cluster_client_of_redis_py_follows_a_failover_in_pytest() {
     let output = expect(&mut schism(&workspace, line), 1).both();
     assert_has(&output, "FAILED test_failover.py::test_fails_with_active_faults");
     assert_has(&output, "1 failed, 2 passed in");
+    let suite = workspace.read("runs/redis-cluster/latest/suite.yaml");
+    assert_eq!(suite.matches("resume-clients:").count(), 3);
 }
 
 #[test]

@@ -39,6 +39,20 @@ fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
 }
 
 #[test]
+fn the_saved_steps_depend_neither_on_past_log_lines_nor_on_lucky_bindings() {
+    let workspace = workspace();
+    let script = "
+        ctl await log .
+        ctl partition first n1 || ctl partition first n2
+        ctl partition second others";
+    up(&workspace, "small.yaml", script, 0);
+    let suite = workspace.read("runs/small/latest/suite.yaml");
+    assert!(!suite.contains("await:") && !suite.contains("first"), "{suite}");
+    assert_has(&suite, "others");
+    workspace.schism("report runs/small/latest", 2);
+}
+
+#[test]
 fn a_crash_without_a_workload_is_announced_and_recorded() {
     let workspace = workspace();
     let mark = format!("live-{}", std::process::id());

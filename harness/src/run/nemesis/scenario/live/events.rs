@@ -10,7 +10,7 @@ use serde_json::json;
 use super::{Binding, CallState, LiveScenario, OpenCall};
 use crate::cluster::Cluster;
 use crate::plan::fault::Tag;
-use crate::plan::scenario::{Trigger, validate_step};
+use crate::plan::scenario::{ScenarioStep, Trigger, validate_step};
 use crate::run::control::{Answer, CallError};
 use crate::run::nemesis::scenario::RoundContext;
 use crate::run::nemesis::scenario::trigger::Listener;
@@ -38,7 +38,16 @@ impl LiveScenario {
             }
             Trigger::NewLeader => self.await_new_leader(call, cx),
             Trigger::Recovery => super::faults::recovery(&self.round.stopped, cx)?,
-            _ => self.listen(trigger, call, cx)?,
+            _ => {
+                if call.listener.is_none() {
+                    call.listener = self.start_listener(trigger, &call.step, cx)?;
+                    // This is no step, because a repetition would wait for the line to be logged once more.
+                    if self.was_logged(trigger, cx.cluster)? {
+                        return Ok(CallState::Done);
+                    }
+                }
+                poll(call.listener.as_mut().expect("all other events have a listener"), cx)?
+            }
         };
         if let CallState::Done = state {
             self.record_wait(trigger.clone(), call.arrived);
@@ -58,35 +67,21 @@ impl LiveScenario {
         CallState::Done
     }
 
-    fn listen(
+    fn start_listener(
         &self,
         trigger: &Trigger,
-        call: &mut OpenCall,
+        step: &ScenarioStep,
         cx: &mut RoundContext<'_>,
-    ) -> Result<CallState> {
-        if call.listener.is_none() {
-            let suite = &cx.cluster.plan.suite;
-            validate_step(&call.step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
-            if call.step.has(Tag::InterceptsDisk) {
-                self.require_prepared(Tag::InterceptsDisk)?;
-            }
-            if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
-                bail!(CallError::Refused(
-                    "only a workload's operations count, and none runs".into()
-                ));
-            }
-            call.listener = Listener::start(trigger, &self.round.bindings, cx)?;
-            if self.was_logged(trigger, cx.cluster)? {
-                return Ok(CallState::Done);
-            }
+    ) -> Result<Option<Listener>> {
+        let suite = &cx.cluster.plan.suite;
+        validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
+        if step.has(Tag::InterceptsDisk) {
+            self.require_prepared(Tag::InterceptsDisk)?;
         }
-        let listener = call.listener.as_mut().expect("all other events have a listener");
-        if listener.has_fired(cx)? {
-            return Ok(CallState::Done);
+        if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
+            bail!(CallError::Refused("only a workload's operations count, and none runs".into()));
         }
-        let obstacle =
-            if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
-        Ok(CallState::Waiting(obstacle.unwrap_or_else(|| "the event has not occurred".to_owned())))
+        Listener::start(trigger, &self.round.bindings, cx)
     }
 
     pub(super) fn note_log_offsets(&mut self, cluster: &Cluster) {
@@ -109,6 +104,14 @@ impl LiveScenario {
         }
         Ok(false)
     }
+}
+
+fn poll(listener: &mut Listener, cx: &mut RoundContext<'_>) -> Result<CallState> {
+    if listener.has_fired(cx)? {
+        return Ok(CallState::Done);
+    }
+    let obstacle = if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
+    Ok(CallState::Waiting(obstacle.unwrap_or_else(|| "the event has not occurred".to_owned())))
 }
 
 fn log_file(cluster: &Cluster, node: &str) -> PathBuf {

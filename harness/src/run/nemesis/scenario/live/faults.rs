@@ -32,8 +32,9 @@ impl LiveScenario {
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
-        let fault = self.labelled(fault)?;
+        let mut fault = self.labelled(fault)?;
         let bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
+        fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
         // A `sleep` and perhaps an `await: leader` will precede the step.
         let steps_before = 1 + usize::from(fresh.is_some());
         for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
