@@ -51,16 +51,17 @@ impl<'a> Scope<'a> {
                 scope.add(finding);
             }
         }
-        if findings
+        if let Some(idle) = findings
             .iter()
-            .any(|it| it.checker == "activity" && it.summary.starts_with("no workload ran"))
+            .find(|it| it.checker == "activity" && it.summary.starts_with("no workload ran"))
         {
             scope.not_attempted = vec!["consistency, durability and availability".to_owned()];
             if summary.verdict == Verdict::Unknown {
                 scope.verdict = "Not checked";
                 scope.properties.clear();
                 scope.gaps.clone_from(&summary.not_checked);
-                scope.meaning = String::from("No workload ran, so no property was checked.");
+                let remark = idle.summary.find("; ").map_or("", |it| idle.summary.split_at(it).1);
+                scope.meaning = format!("No workload ran, so no property was checked{remark}.");
             }
         }
         scope

@@ -89,7 +89,10 @@ impl FaultStep {
         let keys = self.written.values_mut().next().expect("a step has one fault");
         for (key, lists) in &sides.into_iter().chunk_by(|(key, _)| *key) {
             let lists = lists.map(|(_, nodes)| json!(nodes)).collect_vec();
-            keys.insert(key.to_owned(), if key == "groups" { json!(lists) } else { json!(lists[0]) });
+            keys.insert(
+                key.to_owned(),
+                if key == "groups" { json!(lists) } else { json!(lists[0]) },
+            );
         }
         *self.spec = bound;
         Ok(())

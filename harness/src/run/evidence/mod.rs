@@ -34,15 +34,16 @@ pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
+    let recorded = history.notes_of::<Limits>().find_map(|it| it.no_evidence);
     if plan.suite.workloads.is_empty() {
-        let summary = "no workload ran, so there is no history to check".to_owned();
+        let remark = recorded.map(|it| format!("; {it}")).unwrap_or_default();
+        let summary = format!("no workload ran, so there is no history to check{remark}");
         return vec![finding("activity", Verdict::Unknown, summary)];
     }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
-    let recorded = history.notes_of::<Limits>().find_map(|it| it.no_evidence);
     let gaps = [recorded, stray_key(plan, history), unreached_node(plan, history)];
     findings.extend(gaps.into_iter().flatten().map(|it| finding("activity", Verdict::Unknown, it)));
     findings

@@ -36,6 +36,7 @@ fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
     assert!(!workspace.read("runs/dynamo/latest/findings.json").contains("\"valid\""));
     workspace.schism("report runs/dynamo/latest", 2);
     up(&workspace, "small.yaml", "exit 42", 42);
+    assert_has(&workspace.read("runs/small/latest/report.html"), "failed with exit code 42");
 }
 
 #[test]

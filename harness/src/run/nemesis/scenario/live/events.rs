@@ -110,7 +110,8 @@ fn poll(listener: &mut Listener, cx: &mut RoundContext<'_>) -> Result<CallState>
     if listener.has_fired(cx)? {
         return Ok(CallState::Done);
     }
-    let obstacle = if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
+    let obstacle =
+        if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
     Ok(CallState::Waiting(obstacle.unwrap_or_else(|| "the event has not occurred".to_owned())))
 }
 
