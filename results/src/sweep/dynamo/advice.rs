@@ -114,16 +114,16 @@ impl Tradeoffs {
     }
 
     fn describe_availability(&self, keyspace: Keyspace) -> String {
-        let sides = self.under_faults(keyspace).into_iter().filter_map(|it| it.sides.last());
+        let sides = self.under_faults(keyspace).into_iter().flat_map(|it| &it.sides);
         let mut clauses = sides.map(|it| {
-            let place = if it.side == Side::Others {
-                "with a node down"
-            } else {
-                "in a partition's minority"
+            let place = match it.side {
+                Side::Majority => "in a partition's majority",
+                Side::Minority => "in its minority",
+                _ => "with a node down",
             };
             format!("{} of reads and {} of writes {place}", it.reads.percent(), it.writes.percent())
         });
-        format!("It served {}.", clauses.join(", and "))
+        format!("It served {}.", clauses.join("; "))
     }
 }
 

@@ -115,6 +115,16 @@ fn luck_qualifies_no_configuration() {
 }
 
 #[test]
+fn advice_for_fresh_reads_says_that_the_majority_is_not_fully_served() {
+    let mut tradeoffs = lucky(&[[2, 2]], false);
+    let served = |side, share| Served { side, reads: percent(share), writes: percent(share) };
+    tradeoffs.availability[0].sides = vec![served(Side::Majority, 70), served(Side::Minority, 30)];
+    tradeoffs.conclude();
+    let reason = &tradeoffs.recommendations[1].reason;
+    assert!(reason.contains("70% of writes in a partition's majority; 30% of reads"), "{reason}");
+}
+
+#[test]
 fn one_anomaly_rules_a_configuration_out() {
     for need in ["stale", "cart"] {
         let mut tradeoffs = lucky(&[[2, 2]], false);
