@@ -42,10 +42,12 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
     let mut unused: BTreeSet<&str> = values.keys().map(String::as_str).collect();
+    let mut misused = None;
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
+        let is_setting = !["suite", "about", "variables"].contains(&section);
         let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
             let Some(value) = values.get(&found[1]) else { return found[0].to_owned() };
-            if !["suite", "about", "variables"].contains(&section) {
+            if is_setting {
                 unused.remove(&found[1]);
             }
             match found.get(2) {
@@ -53,14 +55,30 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
                 None => value.clone(),
             }
         });
+        if is_setting && misused.is_none() {
+            misused = find_in_expression(&replaced, &values);
+        }
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
     let expanded = expanded.map_err(syntax)?;
+    if let Some(name) = misused {
+        let mistake = Mistake::at(steps!["variables", name], "a template expression cannot use this variable")
+            .help(format!("only {{{{{name}}}}} and {{{{{name}|quote}}}} are replaced"));
+        return Err(SuiteError::meaning(file, text, mistake));
+    }
     let Some(&name) = unused.first() else { return Ok(expanded) };
     let mistake = Mistake::at(steps!["variables", name], "the suite does not use this variable").help(format!(
         "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite` and `about` do not count"
     ));
     Err(SuiteError::meaning(file, text, mistake))
+}
+
+/// Returns a variable that `text` uses as a template. It is undefined there, so `{{r|default(2)}}` would
+/// silently ignore its value.
+fn find_in_expression<'v>(text: &str, values: &'v Values) -> Option<&'v str> {
+    let environment = minijinja::Environment::new();
+    let names = environment.template_from_str(text).ok()?.undeclared_variables(false);
+    values.keys().map(String::as_str).find(|name| names.contains(*name))
 }
 
 fn validate(name: &str, value: &str) -> Result<(), Mistake> {
@@ -173,6 +191,14 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
         ] {
             let error = parse(name, value).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_template_cannot_silently_ignore_a_variable() {
+        for expression in ["{{ mode|default(1) }}", "{% if mode is defined %}x{% endif %}"] {
+            let error = Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", expression)).unwrap_err();
+            assert!(error.to_string().contains("cannot use this variable"), "{error}");
         }
     }
 
