@@ -62,8 +62,11 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
     });
     let expanded = expanded.map_err(syntax)?;
     if let Some(name) = misused {
-        let mistake = Mistake::at(steps!["variables", name], "a template expression cannot use this variable")
-            .help(format!("only {{{{{name}}}}} and {{{{{name}|quote}}}} are replaced"));
+        let mistake = Mistake::at(
+            steps!["variables", name],
+            "a template expression cannot use this variable",
+        )
+        .help(format!("only {{{{{name}}}}} and {{{{{name}|quote}}}} are replaced"));
         return Err(SuiteError::meaning(file, text, mistake));
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
@@ -197,7 +200,8 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
     #[test]
     fn a_template_cannot_silently_ignore_a_variable() {
         for expression in ["{{ mode|default(1) }}", "{% if mode is defined %}x{% endif %}"] {
-            let error = Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", expression)).unwrap_err();
+            let error =
+                Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", expression)).unwrap_err();
             assert!(error.to_string().contains("cannot use this variable"), "{error}");
         }
     }

@@ -69,6 +69,21 @@ impl Error {
     }
 }
 
+/// An object in a listing.
+pub(super) struct Entry {
+    /// The last segment of its path.
+    pub(super) name: String,
+    pub(super) size: Option<usize>,
+}
+
+impl Entry {
+    fn parse(xml: &str) -> Option<Entry> {
+        let name = texts_of(xml, "Key").first()?.rsplit('/').next()?.to_owned();
+        let size = texts_of(xml, "Size").first().and_then(|it| it.parse().ok());
+        Some(Entry { name, size })
+    }
+}
+
 pub(super) struct Bucket {
     server: SocketAddr,
     sender: SendRequest<String>,
@@ -122,26 +137,24 @@ impl Bucket {
         self.send(Request::delete(path_of(key)), String::new()).await.map(drop)
     }
 
-    /// Returns the last path segment of each object below `directory`, from all pages.
-    pub(super) async fn list(&mut self, directory: &str) -> Result<Vec<String>, Error> {
+    /// Returns the objects below `directory`, from all pages.
+    pub(super) async fn list(&mut self, directory: &str) -> Result<Vec<Entry>, Error> {
         let prefix = encode(&format!("{directory}/"));
         let first_page = format!("/{BUCKET}?list-type=2&prefix={prefix}");
-        let mut names: Vec<String> = Vec::new();
+        let mut entries: Vec<Entry> = Vec::new();
         loop {
-            let previous = names.last().cloned();
+            let previous = entries.last().map(|it| it.name.clone());
             let uri = match &previous {
                 Some(name) => format!("{first_page}&start-after={prefix}{}", encode(name)),
                 None => first_page.clone(),
             };
             let response = self.send(Request::get(uri), String::new()).await?;
             let page = String::from_utf8_lossy(response.body());
-            for key in texts_of(&page, "Key") {
-                names.extend(key.rsplit('/').next().map(str::to_owned));
-            }
+            entries.extend(page.split("</Contents>").filter_map(Entry::parse));
             let is_whole = page.contains("</ListBucketResult>");
             match texts_of(&page, "IsTruncated")[..] {
-                ["false"] if is_whole => return Ok(names),
-                ["true"] if is_whole && names.last() > previous.as_ref() => {}
+                ["false"] if is_whole => return Ok(entries),
+                ["true"] if is_whole && entries.last().map(|it| &it.name) > previous.as_ref() => {}
                 _ => return Err(Error::unexpected("an incomplete listing")),
             }
         }

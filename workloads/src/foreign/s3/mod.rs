@@ -115,8 +115,10 @@ impl S3Client {
             let object = self.bucket.get(key).await?;
             return Ok(object.map_or(Value::Nil, |it| Value::Int(self.decode(it.body()))));
         }
-        let names = self.bucket.list(key).await?;
-        let mut elements: Vec<i64> = names.iter().map(|it| integer(it.as_bytes())).collect();
+        let entries = self.bucket.list(key).await?;
+        // An object contains its own name. A crash can keep the name and lose the content.
+        let intact = entries.iter().filter(|it| it.size.is_none_or(|size| size == it.name.len()));
+        let mut elements: Vec<i64> = intact.map(|it| integer(it.name.as_bytes())).collect();
         elements.sort_unstable();
         Ok(Value::Set(elements))
     }

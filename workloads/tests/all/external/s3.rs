@@ -127,6 +127,15 @@ async fn a_set_is_read_from_all_pages_of_its_listing() {
 }
 
 #[tokio::test]
+async fn an_object_that_lost_its_content_is_no_element() {
+    let sized = |page: &str, size: u32| {
+        reply(200, &page.replace("</Key>", &format!("</Key><Size>{size}</Size>")))
+    };
+    let server = Server::start(vec![sized(&page(10, true), 0), sized(&page(11, false), 2)]).await;
+    assert_eq!(server.invoke("set", Read).await, "ok {11}");
+}
+
+#[tokio::test]
 async fn an_incomplete_listing_is_no_smaller_set() {
     let cut_short = page(2, false).replace("</ListBucketResult>", "");
     for second in [cut_short, page(1, true), String::new()] {
