@@ -8,6 +8,7 @@ use workloads::{Speaks, WorkloadSpec};
 
 use crate::cli::compose;
 use crate::cli::input::suite_text;
+use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
 use crate::plan::suite::{OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::plan::through_yaml::parse_entry;
@@ -19,7 +20,6 @@ const DEFAULTS: [(&str, &str); 2] = [
     ("workloads", "[]"),
     ("phases", "{ warm-up: 500ms, faults: 168h, recovery: 1s, quiesce: 30s }"),
 ];
-const KEYSPACE_PREFIX: &str = "workload-";
 
 pub(super) fn is_target(source: &str) -> bool {
     registry::names().iter().any(|it| it == source)

@@ -15,6 +15,19 @@ use super::{Mistake, Suite, steps};
 const HARNESS_CHECKERS: [&str; 7] =
     ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
 
+/// `schism up` puts this before the keyspaces of workloads, and so before those of the entries that it suggests.
+pub(crate) const KEYSPACE_PREFIX: &str = "workload-";
+
+/// Gives such entries the names that the suite has for its keyspaces.
+pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
+    let exists = |name: &str| suite.workloads.iter().any(|it| it.workload.keyspace() == name);
+    for name in suite.known_failures.iter_mut().filter_map(|it| it.keyspace.as_mut()) {
+        if !exists(name) && name.strip_prefix(KEYSPACE_PREFIX).is_some_and(exists) {
+            name.replace_range(..KEYSPACE_PREFIX.len(), "");
+        }
+    }
+}
+
 pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);

@@ -40,6 +40,7 @@ impl Suite {
         let mut suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         suite.variables.clear();
+        known_failures::strip_keyspace_prefixes(&mut suite);
         validate(&suite)
             .and_then(|()| known_failures::validate(&suite))
             .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;

@@ -54,6 +54,15 @@ fn the_saved_steps_depend_neither_on_past_log_lines_nor_on_lucky_bindings() {
 }
 
 #[test]
+fn a_suite_accepts_the_known_failure_that_its_session_suggests() {
+    let entry =
+        "known-failures: [{ anomaly: stale read, keyspace: workload-register, reason: R=1 }]";
+    let workspace = with_workload(&format!("{SMALL}{entry}\n"));
+    let plan = workspace.schism("run small.yaml --plan-only", 0).out;
+    assert!(plan.contains("stale read") && !plan.contains("workload-register"), "{plan}");
+}
+
+#[test]
 fn a_crash_without_a_workload_is_announced_and_recorded() {
     let workspace = workspace();
     let mark = format!("live-{}", std::process::id());
