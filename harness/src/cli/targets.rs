@@ -27,10 +27,9 @@ pub(crate) struct TargetsArguments {
     support: bool,
 }
 
-/// Whether a suite tests the servers of this target.
-fn is_for(suite: &Embedded, target: &str) -> bool {
-    let suite = Suite::parse(suite.name, suite.text).ok();
-    suite.is_some_and(|suite| suite.cluster.target_name() == target)
+/// Returns the name of the target that a suite tests.
+fn target_of(suite: &Embedded) -> Option<String> {
+    Some(Suite::parse(suite.name, suite.text).ok()?.cluster.target_name())
 }
 
 /// Prints each built-in target with its program, or with the command that installs it, and its suites.
@@ -61,6 +60,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     for name in in_rust {
         say(&format!("{name:<14} defined in this program"))?;
     }
+    let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
     for target in BUILT_IN {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
@@ -71,7 +71,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         if let Some(package) = target.missing_driver() {
             say(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
-        for suite in OF_TARGETS.iter().filter(|suite| is_for(suite, target.name)) {
+        for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name)) {
             say(&format!("{:<14} schism run {}", "", suite.name))?;
         }
     }
