@@ -71,7 +71,8 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         if let Some(package) = target.missing_driver() {
             say(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
-        for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name)) {
+        for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name))
+        {
             say(&format!("{:<14} schism run {}", "", suite.name))?;
         }
     }

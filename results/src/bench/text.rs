@@ -109,9 +109,9 @@ impl Bench {
         };
         let missing: u64 = self.steps.iter().map(|step| step.troubles.missing).sum();
         let error = self.steps.iter().find_map(|step| step.troubles.first_error.as_ref());
-        let estimates = || self.steps.iter().filter_map(|step| step.estimated);
-        let estimated: u64 = estimates().map(|it| it.count).sum();
-        let lower_bounds: u64 = estimates().map(|it| it.lower_bounds).sum();
+        let by_step = || self.steps.iter().filter_map(|step| step.estimated);
+        let estimated: u64 = by_step().map(|it| it.count).sum();
+        let lower_bounds: u64 = by_step().map(|it| it.lower_bounds).sum();
         let notes = [
             at(|step| step.saturated).map(|at| format!("Saturated at {at}: the rate was not reached.")),
             at(|step| step.missed_threshold).map(|at| format!("A threshold was missed at {at}.")),

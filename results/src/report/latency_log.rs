@@ -65,11 +65,11 @@ impl LatencyLog {
             let is_by_fault = !faults.is_empty() && sample.function != Some(&Function::ReadReplica);
             let kinds = is_by_fault.then(|| in_force(&faults, sample.due, last));
             let by_fault = kinds.into_iter().flatten().map(|kind| [workload, "fault", kind]);
-            let estimated =
+            let by_basis =
                 (sample.basis != Basis::Measured).then_some([workload, estimates::TAG, ""]);
             let general = [[""; 3], [workload, "", ""], [workload, function, ""]];
             let second = sample.due.saturating_add(sample.latency) / SECOND;
-            for parts in by_fault.chain(estimated).chain(general) {
+            for parts in by_fault.chain(by_basis).chain(general) {
                 by_tag.entry((second, parts)).or_default().push((sample.latency, sample.count));
             }
         }

@@ -83,7 +83,7 @@ impl SocketDirectory {
             }
             match self.connect(&name) {
                 Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-                    fs::remove_file(entry.path())?
+                    fs::remove_file(entry.path())?;
                 }
                 _ => running.push(name),
             }

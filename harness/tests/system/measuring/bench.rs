@@ -120,7 +120,6 @@ fn the_log_processor_of_hdrhistogram_shows_the_stall() {
 fn no_percentile_understates_known_delays() {
     let server = format!("bench --address {}", known_delays::serve().unwrap());
     let latency = step(&server, known_delays::LOAD, 0).latency_us;
-    println!("{latency:?}");
     for (percentile, expected_us) in known_delays::EXPECTED_US {
         assert!(latency.at(percentile) >= Some(expected_us), "{percentile}");
     }
