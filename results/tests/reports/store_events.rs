@@ -7,12 +7,12 @@ use results::events::{Filter, OutputFormat, RunEvents};
 /// Returns the lines of `schism logs` that contain `part`.
 fn lines(filter: &Filter, part: &str) -> Vec<String> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/store-events-1");
-    let run = RunDirectory::open(std::path::Path::new(path)).unwrap();
+    let run = RunDirectory::open(std::path::Path::new(path)).expect("the fixture is a run");
     let history =
-        History::parse(&include_bytes!("../../testdata/stale-read.invalid.jsonl")[..]).unwrap();
+        History::parse(&include_bytes!("../../testdata/stale-read.invalid.jsonl")[..]).expect("the fixture is a history");
     let mut out = Vec::new();
-    RunEvents::load(&run, &history).unwrap().write(filter, OutputFormat::Text, &mut out).unwrap();
-    let text = String::from_utf8(out).unwrap();
+    RunEvents::load(&run, &history).expect("the events load").write(filter, OutputFormat::Text, &mut out).expect("a vector is writable");
+    let text = String::from_utf8(out).expect("the output is text");
     text.lines().filter(|it| it.contains(part)).map(|it| it.trim().to_owned()).collect()
 }
 

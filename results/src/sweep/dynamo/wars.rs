@@ -105,8 +105,7 @@ mod tests {
             let mut routing = Published { n: 3, write_delay, other_delay, random };
             let fresh = (0..30_000).filter(|_| is_fresh(&mut routing, 1, 1, 0.0)).count();
             let share = fresh as f64 / 30_000.0;
-            println!("{share:.3}, published {published}");
-            assert!((share - published).abs() < 0.01);
+            assert!((share - published).abs() < 0.01, "{share:.3}, published {published}");
         }
     }
 }
