@@ -10,6 +10,7 @@ use sandbox::disk::CorruptionMode;
 
 use super::prelude::*;
 use crate::plan::fault::BoundSpec;
+use crate::plan::scenario::ScenarioStep;
 
 fault_options! {
     /// Parameters of file corruption that a node keeps.
@@ -77,7 +78,7 @@ impl Fault for FileCorruption {
 
     fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
         let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
-        for fault in &suite.faults {
+        for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec {
                 spec: FaultSpec::FileCorruption(other),
                 follows_leader,
@@ -160,6 +161,27 @@ impl Fault for FileCorruption {
     fn action(act: FileCorruptionAct) -> impl Executable {
         FileCorruption { act, has_begun: false, is_recovering: false }
     }
+}
+
+/// Returns the suite's faults, with each scenario replaced by the faults that it starts.
+fn faults_and_steps<'s>(suite: &'s Suite, at: &[Step]) -> Result<Vec<&'s FaultSpec>, Mistake> {
+    let mut faults = Vec::new();
+    for fault in &suite.faults {
+        let FaultSpec::Scenario(scenario) = fault else {
+            faults.push(fault);
+            continue;
+        };
+        for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
+            if step.spec.has(Tag::KeepsCorruption) && !step.has_fixed_nodes() {
+                return Err(Mistake::at(
+                    at,
+                    "must name its nodes as a step, because other choices could corrupt a majority",
+                ));
+            }
+            faults.push(&*step.spec);
+        }
+    }
+    Ok(faults)
 }
 
 /// Returns the nodes of each role, or else all members, with the number of them that hold a key.

@@ -288,6 +288,10 @@ impl FaultAction for LoseDatacentre {
         Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
     }
 
+    fn progress(&self) -> FaultProgress {
+        if self.is_over() { FaultProgress::Complete } else { FaultProgress::Applying }
+    }
+
     fn is_over(&self) -> bool {
         matches!(self.stage, Stage::Over)
     }

@@ -183,13 +183,14 @@ fn a_step_accepts_every_selector() {
         let steps = [json!({ "await": "new-leader" })].into_iter().chain(steps).collect_vec();
         let error =
             suite(8, &json!({ "scenario": { "steps": steps, "at": "0s", "lasting": "9s" } })).err();
-        let is_no_step =
-            ["scenario", "reconfigure", "lose-datacentre", "file-corruption"].contains(&name);
-        assert_eq!(
-            error.as_ref().map(|it| it.contains("must know it in advance")),
-            is_no_step.then_some(true),
-            "{error:?}"
-        );
+        let refusal = match name {
+            "scenario" => Some("cannot be a step"),
+            "reconfigure" | "lose-datacentre" => Some(".nodes: "),
+            "file-corruption" => Some("must name its nodes"),
+            _ => None,
+        };
+        assert_eq!(error.is_some(), refusal.is_some(), "{name}: {error:?}");
+        assert!(error.iter().zip(refusal).all(|(error, part)| error.contains(part)), "{error:?}");
     }
 }
 

@@ -8,10 +8,13 @@ use results::events::{Filter, OutputFormat, RunEvents};
 fn lines(filter: &Filter, part: &str) -> Vec<String> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/store-events-1");
     let run = RunDirectory::open(std::path::Path::new(path)).expect("the fixture is a run");
-    let history =
-        History::parse(&include_bytes!("../../testdata/stale-read.invalid.jsonl")[..]).expect("the fixture is a history");
+    let history = History::parse(&include_bytes!("../../testdata/stale-read.invalid.jsonl")[..])
+        .expect("the fixture is a history");
     let mut out = Vec::new();
-    RunEvents::load(&run, &history).expect("the events load").write(filter, OutputFormat::Text, &mut out).expect("a vector is writable");
+    RunEvents::load(&run, &history)
+        .expect("the events load")
+        .write(filter, OutputFormat::Text, &mut out)
+        .expect("a vector is writable");
     let text = String::from_utf8(out).expect("the output is text");
     text.lines().filter(|it| it.contains(part)).map(|it| it.trim().to_owned()).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::History;
+use checker::{FaultWindow, History};
 
 use super::{Configuration, InvalidConfiguration, Reconfiguration};
 use crate::plan::Plan;
@@ -13,22 +13,32 @@ use crate::plan::suite::Suite;
 /// Returns every configuration of a run of `suite` with these faults, with the time from which it
 /// is in force. The first is the initial one.
 ///
-/// A reconfiguration that waits for operations is placed at its latest possible time.
+/// A reconfiguration that waits for operations is placed at its latest possible time, and those of a scenario at
+/// its start.
 ///
 /// *Errors*: the index of the first fault that leads to a configuration nodes would refuse.
 pub(crate) fn sequence(
     suite: &Suite,
     faults: &[PlannedFault],
 ) -> Result<Vec<(Duration, Configuration)>, (usize, InvalidConfiguration)> {
-    let changes = faults.iter().enumerate();
-    let changes =
-        changes.filter_map(|(index, fault)| Some((fault.at, index, fault.act.reconfiguration()?)));
-    let mut changes: Vec<(Duration, usize, &Reconfiguration)> = changes.collect();
+    let mut changes: Vec<(Duration, usize, Reconfiguration)> = Vec::new();
+    for (index, fault) in faults.iter().enumerate() {
+        let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
+        let of_steps = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
+        let all = of_steps.chain(fault.act.reconfiguration().cloned());
+        changes.extend(all.map(|change| (fault.at, index, change)));
+    }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
     let mut last = Configuration::initial(suite);
     let mut sequence = vec![(Duration::ZERO, last.clone())];
+    // Which steps are reached is known only at run time, where an impossible change is skipped.
+    let has_steps = changes.iter().any(|(_, index, _)| faults[*index].act.scenario().is_some());
     for (at, index, change) in changes {
-        last = last.after(change).map_err(|why| (index, why))?;
+        last = match last.after(&change) {
+            Ok(next) => next,
+            Err(_) if has_steps => continue,
+            Err(why) => return Err((index, why)),
+        };
         sequence.push((at, last.clone()));
     }
     Ok(sequence)
@@ -44,16 +54,22 @@ pub(crate) fn at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Conf
 /// Returns the configuration at the end of a run, with only the reconfigurations that its history
 /// shows.
 pub(crate) fn at_end(plan: &Plan, history: &History) -> Configuration {
-    let faults = history.faults();
-    let mut begun: Vec<(u64, u64)> =
-        faults.iter().filter_map(|fault| Some((fault.begin?, fault.fault))).collect();
-    begun.sort_unstable();
-    let planned = |number| plan.faults.iter().find(|fault| fault.fault == number);
-    let changes =
-        begun.into_iter().filter_map(|(_, number)| planned(number)?.act.reconfiguration());
+    let mut windows = history.faults();
+    windows.retain(|window| window.begin.is_some());
+    windows.sort_by_key(|window| (window.begin, window.fault));
+    // Scenarios never overlap, so a step belongs to the one that began last.
+    let mut scenario = None;
+    let changes = windows.iter().filter_map(|window| {
+        if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
+            scenario = planned.act.scenario().or(scenario);
+            return planned.act.reconfiguration().cloned();
+        }
+        let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
+        scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)
+    });
     changes.fold(Configuration::initial(&plan.suite), |last, change| {
         // An impossible change is skipped at run time as well.
-        last.after(change).unwrap_or(last)
+        last.after(&change).unwrap_or(last)
     })
 }
 

@@ -8,8 +8,10 @@ use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
+use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::selector::{Bindings, Selector, State, refers_to_leader};
-use crate::plan::fault::{AnyFault, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window};
+use crate::plan::fault::{AnyFault, FaultAct, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window};
+use crate::plan::seed::Seed;
 use crate::plan::suite::{Mistake, Suite};
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
@@ -72,7 +74,8 @@ impl FaultStep {
     }
 
     /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
-    /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite.
+    /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite. A corruption that a node
+    /// keeps needs fixed nodes for the same reason.
     pub(crate) fn resolve_overlapping_selectors(
         &mut self,
         bindings: &Bindings,
@@ -83,7 +86,9 @@ impl FaultStep {
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
-        if sides.len() < 2 || self.spec.selector_words().iter().map(family).all_equal() {
+        let may_overlap =
+            sides.len() > 1 && !self.spec.selector_words().iter().map(family).all_equal();
+        if !may_overlap && !self.spec.has(Tag::KeepsCorruption) {
             return Ok(());
         }
         let keys = self.written.values_mut().next().expect("a step has one fault");
@@ -98,6 +103,21 @@ impl FaultStep {
         Ok(())
     }
 
+    /// Whether the step names its nodes, so that they are the same in every round.
+    pub(crate) fn has_fixed_nodes(&self) -> bool {
+        let words = self.spec.selector_words();
+        !words.is_empty() && words.iter().all(|it| Selector::parse(it).state().is_none())
+    }
+
+    /// Returns the step's change of configuration, which depends on neither the round nor the seed.
+    pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
+        if !self.spec.has(Tag::ChangesPlacement) {
+            return None;
+        }
+        let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
+        acts.first()?.act.reconfiguration().cloned()
+    }
+
     /// Draws the acts with the nodes of one round.
     pub(crate) fn draw(
         &self,
@@ -105,25 +125,24 @@ impl FaultStep {
         suite: &Suite,
         rng: &mut ChaCha8Rng,
     ) -> Result<Vec<TimedAct>, Mistake> {
-        let spec = self.bind(bindings, suite)?;
+        Ok(self.draw_bound(&self.bind(bindings, suite)?, suite, rng))
+    }
+
+    fn draw_bound(&self, spec: &FaultSpec, suite: &Suite, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let window = Window {
             at: suite.phases.warm_up,
             lasting: spec.pace().lasting,
             after_operations: None,
         };
         let follows_leader = self.spec.selector_words().iter().any(|it| refers_to_leader(it));
-        Ok(spec.draw(&Scene { suite, planned: &[], window, follows_leader }, rng))
+        spec.draw(&Scene { suite, planned: &[], window, follows_leader }, rng)
     }
 
     /// Returns the validated fault with the nodes of one round.
     pub(crate) fn bind(&self, bindings: &Bindings, suite: &Suite) -> Result<FaultSpec, Mistake> {
         let kind = self.spec.kind();
-        if [Tag::HasSteps, Tag::ChangesPlacement, Tag::KeepsCorruption]
-            .iter()
-            .any(|it| self.spec.has(*it))
-        {
-            let why = "because the plan must know it in advance to schedule other faults safely";
-            return Err(Mistake::at(&[], format!("`{kind}` cannot be a step, {why}")));
+        if self.spec.has(Tag::HasSteps) {
+            return Err(Mistake::at(&[], format!("`{kind}` cannot be a step of another scenario")));
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;
         let mut unlimited = suite.clone();

@@ -6,8 +6,9 @@ use serde_json::json;
 
 use super::{ScenarioAct, ScenarioStep};
 use crate::plan::Plan;
-use crate::plan::fault::{FaultAct, Tag};
-use crate::plan::suite::{DURATION_MAX, Suite};
+use crate::plan::fault::selector::Bindings;
+use crate::plan::fault::{AnyFault, FaultAct, Tag};
+use crate::plan::suite::{DURATION_MAX, Mistake, Suite};
 use crate::plan::through_yaml::parse_entry;
 
 /// The steps that a session has taken.
@@ -38,6 +39,21 @@ impl Recording {
         let limit = times.sum::<Duration>() + self.awaited * 3 + MARGIN;
         Duration::from_secs(limit.as_secs()).min(DURATION_MAX)
     }
+}
+
+/// Checks the rules that span several steps, such as that only a minority is ever corrupted.
+pub(crate) fn validate_together(
+    steps: &[ScenarioStep],
+    bindings: &Bindings,
+    suite: &Suite,
+) -> Result<(), Mistake> {
+    let faults = steps.iter().filter_map(ScenarioStep::fault);
+    for fault in
+        faults.filter(|it| it.spec.has(Tag::KeepsCorruption) || it.spec.has(Tag::ChangesPlacement))
+    {
+        fault.bind(bindings, &with_scenario(suite, steps, DURATION_MAX))?;
+    }
+    Ok(())
 }
 
 fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Suite {

@@ -170,3 +170,51 @@ fn a_membership_change_is_complete_when_its_call_returns() {
     workspace.write("small.yaml", &suite);
     up(&workspace, "small.yaml", MEMBERSHIP, 0);
 }
+
+/// Runs `script` on three nodes under a workload. The session must be valid, and its saved suite accepted.
+fn assert_valid_session(cluster: &str, script: &str) {
+    let workspace = workspace();
+    let suite = format!(
+        "suite: steps
+cluster: {{ nodes: 3, timeout: 2s, {cluster} }}
+timeouts: {{ startup: 2m }}
+workloads: [{{ workload: {{ register: {{ keys: 10 }} }}, clients: 3, rate: 50, timeout: 5s }}]"
+    );
+    workspace.write("steps.yaml", &suite);
+    up(&workspace, "steps.yaml", &format!("ctl await operations 40\n{script}"), 0);
+    workspace.schism("run runs/steps/latest/suite.yaml --plan-only", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_session_is_checked_with_its_last_configuration() {
+    assert_valid_session(
+        "keyspaces: { register: { policy: register, n: 3, r: 2, w: 2 } }",
+        "ctl reconfigure keyspaces.register.n=2
+        ctl heal --timeout 3m
+        exits 254 'must be from 1 to n' ctl reconfigure keyspaces.register.w=3",
+    );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_session_corrupts_only_a_minority() {
+    assert_valid_session(
+        "keyspaces: { register: { policy: register, n: 3, r: 2, w: 2 } }",
+        "ctl file-corruption n2
+        ctl heal --timeout 3m
+        exits 254 'not a minority' ctl file-corruption n3
+        exits 254 'cannot be combined' ctl wipe n1",
+    );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_lost_data_centre_is_rebuilt_when_its_call_returns() {
+    assert_valid_session(
+        "datacentres: { east: [n1], west: [n2], north: [n3] }, \
+         keyspaces: { register: { policy: register, n: 1, r: QUORUM, w: QUORUM } }",
+        "ctl lose-datacentre 'datacentres=[west]' --timeout 3m
+        prints 'no active faults' ctl status",
+    );
+}

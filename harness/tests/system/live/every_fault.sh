@@ -44,6 +44,6 @@ test ! -e applied
 
 exits 254 'needs a target with' ctl crash-point n1
 exits 254 'cannot be a step' ctl scenario
-exits 254 'cannot be a step' ctl reconfigure
-exits 254 'cannot be a step' ctl lose-datacentre
-exits 254 'cannot be a step' ctl file-corruption
+exits 254 'changes neither' ctl reconfigure
+exits 254 'no data centres' ctl lose-datacentre
+exits 254 'cannot be combined' ctl file-corruption n1

@@ -45,7 +45,7 @@ fn mistakes_in_steps_are_refused_before_the_run() {
         ("pause-clients: new-leader", "needs an earlier"),
         ("start: { pause: { every: 1s } }", "a step has no `every`"),
         ("start: { pause: { node: n1 } }", "unknown field `node`"),
-        ("start: { file-corruption: {} }", "cannot be a step"),
+        ("start: { file-corruption: { nodes: first } }", "must name its nodes"),
         ("start: { command: { action: compact } }", "cluster.target.actions"),
         ("await: { log: { pattern: '(' } }", "not a regular expression"),
     ] {

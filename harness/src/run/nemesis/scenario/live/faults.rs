@@ -8,6 +8,7 @@ use super::{CallState, LiveScenario, OpenCall};
 use crate::plan::aliases;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::fault::{Act, AnyFault, FaultAct, Tag};
+use crate::plan::scenario::live::validate_together;
 use crate::plan::scenario::{FaultStep, ScenarioStep, Trigger};
 use crate::plan::schedule::PlannedFault;
 use crate::run::control::CallError::{Failed, Refused};
@@ -35,6 +36,8 @@ impl LiveScenario {
         let mut fault = self.labelled(fault)?;
         let bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
+        let steps = [&self.round.act.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
+        validate_together(&steps, &bindings, &cx.cluster.plan.suite)?;
         // A `sleep` and perhaps an `await: leader` will precede the step.
         let steps_before = 1 + usize::from(fresh.is_some());
         for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
@@ -195,7 +198,14 @@ impl LiveScenario {
         for tag in [Tag::SkewsClock, Tag::InterceptsDisk].into_iter().filter(|it| act.has(*it)) {
             self.require_prepared(tag)?;
         }
+        if let Some(change) = act.reconfiguration() {
+            let next = cx.cluster.members().configuration()?.after(change);
+            next.map_err(|error| Refused(error.to_string()))?;
+        }
         for node in act.holds() {
+            if act.reconfiguration().is_some() && cx.cluster.is_spare(node) {
+                continue;
+            }
             let mut holders =
                 self.round.faults.iter().filter(|it| it.planned.act.holds().contains(node));
             let is_in_the_way = |it: &&StepFault| {
