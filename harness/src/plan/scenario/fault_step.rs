@@ -10,7 +10,9 @@ use serde_json::{Value, json};
 
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::selector::{Bindings, Selector, State, refers_to_leader};
-use crate::plan::fault::{AnyFault, FaultAct, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window};
+use crate::plan::fault::{
+    AnyFault, FaultAct, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window,
+};
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Mistake, Suite};
 
