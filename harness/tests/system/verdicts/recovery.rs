@@ -14,9 +14,9 @@ fn with_two_nodes(mut suite: Value) -> Value {
 }
 
 /// Expects `missing` in an unknown verdict, and `outage` in an invalid one under `must-recover`.
-fn assert_outage(mut suite: Value, missing: &str, outage: &str) {
+fn assert_outage(mut suite: Value, timeout: &str, missing: &str, outage: &str) {
     suite["phases"]["warm-up"] = json!("3s");
-    suite["timeouts"] = json!({"recovery": "2s"});
+    suite["timeouts"] = json!({"recovery": timeout});
     assert_has(&run(&suite, 2), missing);
     suite["must-recover"] = json!(true);
     assert_has(&run(&suite, 1), outage);
@@ -35,9 +35,12 @@ fn writes_are_checked_after_an_outage_that_outlasts_the_recovery_phase() {
 #[test]
 #[ignore = "slow tier"]
 fn a_function_that_worked_must_work_again() {
-    let broken = suite("cas-register", &["later:cas:inf"]);
+    let mut broken = suite("cas-register", &["later:cas:inf"]);
+    // The probe of updates must draw a write in time. Otherwise the outage is reported as one of all updates.
+    broken["workloads"][0]["workload"]["cas-register"] = json!({"keys": 1, "cas-ratio": 0.3});
     assert_outage(
         broken,
+        "10s",
         "no `cas` succeeded after the last fault",
         "every `cas` through n1 failed",
     );
@@ -50,7 +53,7 @@ fn a_function_that_worked_must_work_again() {
 #[ignore = "slow tier"]
 fn a_node_that_served_beside_another_must_recover() {
     let broken = with_two_nodes(suite("queue", &["later:enqueue:inf"]));
-    assert_outage(broken, "no update through n1 succeeded", "every update through n1 failed");
+    assert_outage(broken, "2s", "no update through n1 succeeded", "every update through n1 failed");
 }
 
 #[test]

@@ -48,7 +48,7 @@ cluster:
   target: { like: consul, client: { command: [python3, '{{clients}}/consul_client.py', --reads=MODE] } }
 workloads:
   - { workload: { register: { keys: 1, read-ratio: 0.8, delete-ratio: 0.1 } }, clients: 9, placement: per-node, rate: 90 }
-  - { workload: { cas-register: {} }, clients: 2, rate: 10 }
+  - { workload: { cas-register: { keys: 1 } }, clients: 2, rate: 30 }
   - { workload: { set: {} }, clients: 2, rate: 10 }
   - { workload: { counter: {} }, clients: 2, rate: 10 }
 phases: { warm-up: 1s, faults: 5s, recovery: 1s, quiesce: 1m }
