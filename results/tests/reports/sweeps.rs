@@ -141,6 +141,9 @@ fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
         };
         assert_eq!(["p90", "p99", "stale"].map(has_column), [true, false, false], "{file}");
     }
+    let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
+    let (heat_map, _) = page.split_once("</table>").unwrap();
+    assert!(heat_map.contains(">p90</th>"), "{heat_map}");
 }
 
 /// Returns a sweep of one cell, whose verdicts both differ from theory.
