@@ -80,7 +80,7 @@ fn checkers(
 mod tests {
     use super::*;
 
-    fn said(cell: &str) -> Result<Vec<Prediction>, String> {
+    fn parse_cell(cell: &str) -> Result<Vec<Prediction>, String> {
         let names = [("LIN", "linearizability"), ("NLW", "lost-writes"), ("SIB", "false-siblings")];
         let names = names.map(|(short, name)| (short.to_owned(), name.to_owned()));
         let judges = ["linearizability", "lost-writes", "crashes"].map(str::to_owned);
@@ -89,21 +89,25 @@ mod tests {
 
     #[test]
     fn a_cell_says_of_each_promise_whether_it_holds_and_why_not() {
-        let cell = said("LIN✗ slow clock NLW✓").unwrap();
-        let told = cell.iter().map(|it| (it.property.as_str(), it.expected.clone()));
+        let cell = parse_cell("LIN✗ slow clock NLW✓").unwrap();
+        let parsed = cell.iter().map(|it| (it.property.as_str(), it.expected.clone()));
         let expected = [("LIN", Expected::Breaks("slow clock".into())), ("NLW", Expected::Holds)];
-        assert_eq!(told.collect::<Vec<_>>(), expected);
+        assert_eq!(parsed.collect::<Vec<_>>(), expected);
     }
 
     #[test]
     fn a_mark_alone_speaks_of_whoever_may_object() {
-        assert_eq!(said("✓").unwrap()[0].checkers, ["linearizability", "lost-writes", "crashes"]);
+        assert_eq!(
+            parse_cell("✓").unwrap()[0].checkers,
+            ["linearizability", "lost-writes", "crashes"]
+        );
     }
 
     #[test]
     fn a_cell_that_cannot_be_understood_says_what_is_missing() {
         let complaints = ["LIN✗", "✗ why", "why LIN✗", "FAST✓", "SIB✓"];
-        let complaints = complaints.map(|cell| format!("{cell}: {}", said(cell).unwrap_err()));
+        let complaints =
+            complaints.map(|cell| format!("{cell}: {}", parse_cell(cell).unwrap_err()));
         insta::assert_snapshot!(complaints.join("\n"), @r"
         LIN✗: gives no reason why LIN is violated
         ✗ why: does not say which property is violated

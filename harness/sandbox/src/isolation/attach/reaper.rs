@@ -81,7 +81,7 @@ fn report(error: &anyhow::Error, code: u8) -> u8 {
     code
 }
 
-/// Waits for `child`. One that was told to stop has not succeeded, whatever it returns.
+/// Waits for `child`. One that was asked to stop has not succeeded, whatever it returns.
 fn supervise(child: Pid, lifelines: &[BorrowedFd<'_>]) -> Result<u8> {
     let signals = Signals::block()?;
     let signal = loop {

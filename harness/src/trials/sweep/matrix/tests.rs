@@ -102,8 +102,11 @@ fn the_embedded_table_is_valid_and_nothing_may_be_found_in_its_sound_rows() {
     for row in ["abd", "read-all", "dots"] {
         let mut cells = matrix.cells.iter().filter(|cell| cell.configuration == row).peekable();
         assert!(cells.peek().is_some(), "there is no row {row}");
-        let said = cells.flat_map(|cell| &cell.predictions);
-        assert!(said.into_iter().all(Prediction::holds), "all promises of {row} must hold");
+        let predictions = cells.flat_map(|cell| &cell.predictions);
+        assert!(
+            predictions.into_iter().all(Prediction::holds),
+            "all properties of {row} must hold"
+        );
     }
 }
 
