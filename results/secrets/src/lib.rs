@@ -18,6 +18,7 @@ mod stream;
 pub use detect::{has_private_key, is_secret_file, is_secret_variable, mentions_secret};
 pub use reference::{Reference, insert_references, references, resolve_references};
 pub use registry::{
-    add_env_file, add_public_name, add_secret_file, add_service_variable, find, interpolate, mask,
+    add_env_file, add_public_name, add_secret, add_secret_file, add_service_variable, find,
+    interpolate, mask,
 };
 pub use stream::{Masked, find_in_file, mask_file};

@@ -164,6 +164,11 @@ pub fn add_env_file(path: &Path) {
     Registry::update(|it| it.add_env_file(path));
 }
 
+/// Registers a value that was made during a run, such as a token.
+pub fn add_secret(name: &str, value: &str) {
+    Registry::update(|it| it.add_needles(name, &document_parts(value)));
+}
+
 /// Registers the content of a file as a secret, if it exists.
 pub fn add_secret_file(path: &Path) {
     if let Some(text) = env_file::read(path) {
