@@ -72,8 +72,9 @@ impl DataDirectory {
         options: RecorderOptions,
         position: Box<dyn Fn() -> u64 + Send + Sync>,
     ) -> Result<()> {
-        let recorder =
+        let mut recorder =
             Recorder::create(options, position).context("failed to create the recording")?;
+        recorder.observes_system_calls = true;
         let mounted = self.mount(&self.home.join("disk-faults"), Some(recorder));
         mounted.context("a recording needs /dev/fuse; see `schism doctor`")
     }

@@ -1,43 +1,61 @@
-//! Intercepts sync(2) and syncfs(2), which the kernel does not pass to a FUSE file system.
+//! Intercepts system calls that FUSE does not pass on, such as sync(2), or passes on without their arguments.
 //!
-//! A seccomp filter belongs to one thread and to all that it starts. It blocks these two calls until a listener has
-//! handled them, and they then return 0 without touching the machine's own disks.
+//! A seccomp filter belongs to one thread and to all that it starts. It blocks the selected calls at their entry,
+//! where they hold no lock, until a listener has answered them or let them continue.
 //!
 //! Source: `seccomp_unotify(2)`.
 
-#![expect(unsafe_code, reason = "neither nix nor rustix wraps seccomp")]
+#![expect(unsafe_code, reason = "neither nix nor rustix wraps seccomp or close_range")]
 
+use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
+use std::sync::Arc;
 use std::sync::mpsc::channel;
 
+use nix::errno::Errno;
 use nix::libc;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::seccomp;
+pub(crate) use super::seccomp::Rule;
 
-/// Calls `on_sync` in place of each sync(2) and syncfs(2) of the processes that this thread starts from now on.
-///
-/// *Errors*: seccomp is not available, or a container runtime already listens to this process.
-pub(crate) fn intercept(on_sync: Box<dyn Fn() + Send>) -> io::Result<()> {
-    let (sender, receiver) = channel();
-    // The listener starts first. With the filter, it would wait for its own end.
-    std::thread::Builder::new().name("sync-calls".into()).spawn(move || {
-        if let Ok(listener) = receiver.recv() {
-            while await_call(&listener) {
-                answer(&listener, &on_sync);
-            }
-        }
-    })?;
-    // The flag keeps signals from interrupting a call, and needs Linux 5.19.
-    let listener = install(libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV).or_else(|_| install(0))?;
-    sender.send(listener).map_err(io::Error::other)
+/// Handles each call on a thread of its own.
+pub(crate) type Handler = Arc<dyn Fn(BlockedCall) + Send + Sync>;
+
+/// A system call that waits at its entry. When this is dropped, the kernel carries it out or returns `result`.
+pub(crate) struct BlockedCall {
+    pub(crate) id: u64,
+    pub(crate) thread: u32,
+    pub(crate) number: libc::c_long,
+    pub(crate) arguments: [u64; 6],
+    pub(crate) result: Option<i64>,
+    listener: Arc<OwnedFd>,
 }
 
-fn install(flags: libc::c_ulong) -> io::Result<OwnedFd> {
+/// Passes the matching calls of the processes that this thread starts from now on to `handler`.
+///
+/// *Errors*: seccomp is not available, or a container runtime already listens to this process.
+pub(crate) fn intercept(rules: &[Rule], handler: Handler) -> io::Result<()> {
+    let (sender, receiver) = channel::<Arc<OwnedFd>>();
+    // The listener starts first. With the filter, it would wait for its own end.
+    std::thread::Builder::new().name("sync-calls".into()).spawn(move || {
+        let Ok(listener) = receiver.recv() else { return };
+        while await_call(&listener) {
+            let Some(call) = BlockedCall::receive(&listener) else { continue };
+            let handler = Arc::clone(&handler);
+            std::thread::spawn(move || handler(call));
+        }
+    })?;
+    // The flag keeps signals from interrupting a received call, and needs Linux 5.19.
+    let listener = install(rules, libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
+        .or_else(|_| install(rules, 0))?;
+    sender.send(Arc::new(listener)).map_err(io::Error::other)
+}
+
+fn install(rules: &[Rule], flags: libc::c_ulong) -> io::Result<OwnedFd> {
     let flags = flags | libc::SECCOMP_FILTER_FLAG_NEW_LISTENER;
-    let listener =
-        seccomp::install(&[libc::SYS_sync, libc::SYS_syncfs], libc::SECCOMP_RET_USER_NOTIF, flags)?;
+    let listener = seccomp::install_rules(rules, libc::SECCOMP_RET_USER_NOTIF, flags)?;
     // SAFETY: with this flag, the result is a new descriptor that nothing else owns.
     Ok(unsafe { OwnedFd::from_raw_fd(listener as i32) })
 }
@@ -55,19 +73,93 @@ fn await_call(listener: &OwnedFd) -> bool {
     }
 }
 
-/// Handles one call. Either step fails if the caller was killed meanwhile.
-fn answer(listener: &OwnedFd, on_sync: &dyn Fn()) {
-    // SAFETY: the structure holds only integers, and has the size that the request encodes.
-    let (received, call) = unsafe {
-        let mut call: libc::seccomp_notif = std::mem::zeroed();
-        (libc::ioctl(listener.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut call), call)
-    };
-    if received == 0 {
-        on_sync();
-        let mut reply = libc::seccomp_notif_resp { id: call.id, val: 0, error: 0, flags: 0 };
+impl BlockedCall {
+    /// Returns `None` if the caller was killed meanwhile.
+    fn receive(listener: &Arc<OwnedFd>) -> Option<BlockedCall> {
+        // SAFETY: the structure holds only integers.
+        let mut call: libc::seccomp_notif = unsafe { std::mem::zeroed() };
         // SAFETY: the structure has the size that the request encodes.
+        let received = unsafe {
+            libc::ioctl(listener.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut call)
+        };
+        (received == 0).then(|| BlockedCall {
+            id: call.id,
+            thread: call.pid,
+            number: call.data.nr.into(),
+            arguments: call.data.args,
+            result: None,
+            listener: Arc::clone(listener),
+        })
+    }
+
+    /// Makes the call return a descriptor for the result of `open`, which runs as in [`without_descriptors`].
+    pub(crate) fn return_file(
+        &mut self,
+        flags: i32,
+        open: &(dyn Fn() -> io::Result<File> + Sync),
+    ) -> io::Result<()> {
+        let listener = self.listener.as_raw_fd();
+        with_only_descriptor(listener as u32, &mut || {
+            let file = open()?;
+            let request = libc::seccomp_notif_addfd {
+                id: self.id,
+                flags: 0,
+                srcfd: file.as_raw_fd() as u32,
+                newfd: 0,
+                newfd_flags: (flags & libc::O_CLOEXEC) as u32,
+            };
+            // SAFETY: the structure has the size that the request encodes.
+            let added = unsafe {
+                libc::ioctl(listener, libc::SECCOMP_IOCTL_NOTIF_ADDFD, &raw const request)
+            };
+            self.result = Some(Errno::result(added)?.into());
+            Ok(())
+        })
+    }
+}
+
+impl Drop for BlockedCall {
+    fn drop(&mut self) {
+        let mut reply = libc::seccomp_notif_resp {
+            id: self.id,
+            val: self.result.unwrap_or(0),
+            error: 0,
+            flags: self.result.map_or(libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32, |_| 0),
+        };
+        // SAFETY: the structure has the size that the request encodes. It fails only if the caller has gone.
         unsafe {
-            libc::ioctl(listener.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND, &raw mut reply)
+            libc::ioctl(self.listener.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND, &raw mut reply)
         };
     }
+}
+
+type Task<'a> = &'a mut (dyn FnMut() -> io::Result<()> + Send);
+
+/// Runs `task` on a thread that has only the standard streams open. Needs Linux 5.9.
+///
+/// A thread that waits for this process's own FUSE server must not keep `/dev/fuse` open: after a SIGKILL, its
+/// request would be neither answered nor aborted. *Requires* that no descriptor enters or leaves `task`.
+pub(crate) fn without_descriptors(task: Task<'_>) -> io::Result<()> {
+    with_only_descriptor(2, task)
+}
+
+fn with_only_descriptor(kept: u32, task: Task<'_>) -> io::Result<()> {
+    let run = move || {
+        for range in [kept + 1..u32::MAX, 3..kept].into_iter().filter(|it| !it.is_empty()) {
+            // SAFETY: the flag gives this new thread its own table first, so other threads keep their descriptors.
+            Errno::result(unsafe {
+                libc::syscall(
+                    libc::SYS_close_range,
+                    range.start,
+                    range.end - 1,
+                    libc::CLOSE_RANGE_UNSHARE,
+                )
+            })?;
+        }
+        task()
+    };
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }

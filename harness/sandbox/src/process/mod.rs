@@ -26,6 +26,7 @@ pub(crate) mod proc_stat;
 mod shutdown;
 pub mod spawner;
 mod stop_signal;
+pub(crate) mod thread;
 mod thread_waits;
 pub(crate) mod tree;
 

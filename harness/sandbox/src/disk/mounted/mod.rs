@@ -16,10 +16,12 @@
 mod call;
 mod handles;
 mod inode;
+mod limits;
 mod names;
 mod observer;
 mod reply;
 mod service;
+mod system_calls;
 mod tree;
 mod xattrs;
 
@@ -33,12 +35,13 @@ use rand::Rng;
 use super::power::Outage;
 use super::recording::Recorder;
 use super::{LossReport, Lost, Remains};
-use crate::isolation::sync_calls;
+use crate::isolation::sync_calls::{self, BlockedCall};
 use crate::process::spawner::Spawner;
 pub(super) use call::{Call, Counter, shape};
 pub(super) use names::{Change, Id, Place, apply};
 pub use observer::{Observer, Trace};
 use service::Service;
+use system_calls::{GLOBAL_SYNCS, SystemCalls};
 pub(super) use tree::ROOT;
 use tree::Tree;
 
@@ -51,6 +54,7 @@ const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) cannot be observed, because th
 pub struct MountedDisk {
     data: PathBuf,
     tree: Arc<Tree>,
+    calls: Option<Arc<SystemCalls>>,
     /// Counts its file operations.
     pub observer: Arc<Observer>,
     /// Must start the programs that use the disk, so that it sees their calls of sync(2) and syncfs(2).
@@ -82,22 +86,26 @@ impl MountedDisk {
             MountOption::NoSuid,
         ];
         let observer = Arc::default();
+        let calls =
+            tree.observes_system_calls().then(|| Arc::new(SystemCalls::new(Arc::clone(&tree))));
         let service = Service::new(
             Arc::clone(&tree),
             Arc::clone(&observer),
+            calls.clone(),
             &data.with_extension("contents"),
         );
         let (spawner, session) = (Spawner::start()?, fuser::spawn_mount(service, data, &config)?);
-        let (synced, notifier) = (Arc::clone(&tree), session.notifier());
-        let on_sync = Box::new(move || {
-            drop_pages(&synced, &notifier);
-            // It fails only during a power loss, which also kills the caller.
-            let _ = synced.settle();
-        });
-        let sees_syncs = spawner.run(|| sync_calls::intercept(on_sync)).is_ok();
+        let file_calls = calls.as_ref().and_then(|it| it.attach(data).ok());
+        let rules = [&GLOBAL_SYNCS[..], file_calls.as_deref().unwrap_or_default()].concat();
+        let handler = call_handler(Arc::clone(&tree), calls.clone(), session.notifier());
+        let sees_syncs = spawner.run(move || sync_calls::intercept(&rules, handler)).is_ok();
+        if !sees_syncs || file_calls.is_none() {
+            tree.note_limit(limits::UNSEEN_CALLS);
+        }
         Ok(MountedDisk {
             data: data.to_owned(),
             tree,
+            calls,
             observer,
             spawner,
             sees_syncs,
@@ -120,6 +128,16 @@ impl MountedDisk {
     /// Whether a program has written through a memory map. The disk sees that only at writeback.
     pub fn has_mapped_writes(&self) -> bool {
         self.tree.has_mapped_writes()
+    }
+
+    /// Returns the existing regular files outside the disk that programs have opened for writing.
+    /// *Requires* [`watches_outside`](super::recording::RecorderOptions::watches_outside).
+    pub fn written_outside(&self) -> Vec<PathBuf> {
+        let opened = self.calls.iter().flat_map(|it| it.opened_outside());
+        opened
+            .filter_map(|it| it.canonicalize().ok())
+            .filter(|it| !it.starts_with(&self.data) && it.is_file())
+            .collect()
     }
 
     /// Begins a power loss: no fsync completes until the result is dropped.
@@ -178,9 +196,32 @@ impl MountedDisk {
     /// cluster have ended, because each keeps the disks of the others mounted, too.
     pub fn unmount(&mut self) -> io::Result<()> {
         let Some(session) = self.session.take() else { return Ok(()) };
+        if let Some(calls) = &self.calls {
+            calls.detach();
+        }
         session.umount_and_join()?;
         self.tree.give_back(&self.data)
     }
+}
+
+fn call_handler(
+    tree: Arc<Tree>,
+    calls: Option<Arc<SystemCalls>>,
+    notifier: Notifier,
+) -> sync_calls::Handler {
+    let sync_all = move || {
+        drop_pages(&tree, &notifier);
+        // It fails only during a power loss, which also kills the caller.
+        let _ = tree.settle();
+    };
+    Arc::new(move |mut call: BlockedCall| {
+        if let Some(calls) = &calls {
+            calls.handle(&mut call, &sync_all);
+        } else {
+            sync_all();
+            call.result = Some(0);
+        }
+    })
 }
 
 /// Makes the kernel write back and drop its cached pages.

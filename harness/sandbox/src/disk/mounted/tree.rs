@@ -20,6 +20,7 @@ use fuser::{FileAttr, FileType, RenameFlags};
 use nix::errno::Errno;
 use vfs::{SystemDisk, Vfs};
 
+pub(super) use self::durability::SyncScope;
 use super::super::FileOperation;
 use super::super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::super::faulty_file::{Changes, FaultyFile, Shared};
@@ -27,12 +28,16 @@ use super::super::orders::Operation;
 use super::super::recording::{Effect, Recorder};
 use super::call::Call;
 use super::inode::{Inode, rights};
+use super::limits;
 use super::names::{Change, Id, Names};
 use super::xattrs::Xattrs;
 
 pub(in crate::disk) const ROOT: Id = 1;
 /// The longest name that Linux file systems take. FUSE itself takes longer ones.
 const NAME_BYTES_MAX: usize = 255;
+
+/// A file whose name begins with this is created without a name, as by `O_TMPFILE`.
+pub(super) const PLACEHOLDER: &str = ".schism-tmpfile-";
 
 /// The entries of a directory.
 pub(super) type Listing = Vec<(Id, FileType, OsString)>;
@@ -74,8 +79,10 @@ struct State {
     committed: u64,
     /// Whether a synchronous write ever made other writes durable.
     has_widened_sync: bool,
-    /// Whether a memory map was ever written back.
-    has_mapped_writes: bool,
+    /// The [`limits`] that the program has met.
+    limits: BTreeSet<&'static str>,
+    /// Files from `O_TMPFILE` that have not had a name yet.
+    anonymous: BTreeSet<Id>,
 }
 
 /// The files and directories of a mounted disk.
@@ -107,6 +114,16 @@ impl Tree {
     /// Returns a path of `id` relative to the root, followed by `name`.
     pub(super) fn path(&self, id: Id, name: Option<&OsStr>) -> String {
         self.state().path(id, name)
+    }
+
+    /// Returns a path of `id` relative to the root, if it has a name.
+    pub(super) fn exact_path(&self, id: Id) -> Option<PathBuf> {
+        self.state().exact_path(id, None)
+    }
+
+    /// Whether `id` is a regular file that is open or mapped.
+    pub(super) fn is_open(&self, id: Id) -> bool {
+        self.state().open.get(&id).is_some_and(|it| it.strong_count() > 0)
     }
 
     pub(super) fn attributes(&self, id: Id) -> io::Result<FileAttr> {
@@ -164,7 +181,11 @@ impl Tree {
             SystemDisk.create(&self.content(id))?;
         }
         self.record_inode(&state, id);
-        self.change(&mut state, vec![((directory, name.to_owned()), Some(id))]);
+        if name.as_encoded_bytes().starts_with(PLACEHOLDER.as_bytes()) {
+            state.anonymous.insert(id);
+        } else {
+            self.change(&mut state, vec![((directory, name.to_owned()), Some(id))]);
+        }
         drop(state);
         self.attributes(id)
     }
@@ -226,10 +247,14 @@ impl Tree {
         let mut state = self.state();
         let inode = state.inode(id)?;
         inode.journal(self.shared.ledger.next(), false);
+        let before = (inode.mode, inode.owner);
         inode.mode = mode.map_or(inode.mode, rights);
         inode.owner = (owner.0.unwrap_or(inode.owner.0), owner.1.unwrap_or(inode.owner.1));
         inode.touched = times.1.unwrap_or_else(SystemTime::now);
         let is_file = inode.kind == FileType::RegularFile;
+        if before != (inode.mode, inode.owner) && !state.anonymous.contains(&id) {
+            state.limits.insert(limits::ATTRIBUTES);
+        }
         drop(state);
         if is_file && times != (None, None) {
             let file = fs::File::options().write(true).open(self.content(id))?;
@@ -251,6 +276,7 @@ impl Tree {
     ) -> io::Result<()> {
         self.shared.faults.strike(Operation::Change)?;
         let mut state = self.state();
+        state.limits.insert(limits::ATTRIBUTES);
         let inode = state.inode(id)?;
         inode.journal(self.shared.ledger.next(), false);
         change(&mut inode.xattrs).map(|()| self.record_inode(&state, id))
@@ -275,7 +301,8 @@ impl Tree {
             let old = state.names.get(*directory, name);
             state.removed.extend(old);
             for id in [Some(*directory), old, *new].into_iter().flatten() {
-                let is_created = state.names.links(id) == 0;
+                let was_anonymous = state.anonymous.remove(&id);
+                let is_created = !was_anonymous && state.names.links(id) == 0;
                 let Ok(inode) = state.inode(id) else { continue };
                 inode.journal(number + 1, is_created);
                 if id == *directory {
@@ -305,16 +332,22 @@ impl Tree {
 }
 
 impl State {
-    fn path(&self, mut id: Id, name: Option<&OsStr>) -> String {
-        let mut parts = Vec::from_iter(name.map(OsStr::to_string_lossy));
+    fn path(&self, id: Id, name: Option<&OsStr>) -> String {
+        match self.exact_path(id, name) {
+            Some(path) => path.to_string_lossy().into_owned(),
+            None if self.anonymous.contains(&id) => "(O_TMPFILE)".to_owned(),
+            None => "(deleted)".to_owned(),
+        }
+    }
+
+    fn exact_path(&self, mut id: Id, name: Option<&OsStr>) -> Option<PathBuf> {
+        let mut parts: Vec<&OsStr> = name.into_iter().collect();
         while id != ROOT {
-            let Some((directory, name)) = self.names.places(id).next() else {
-                return "(deleted)".to_owned();
-            };
-            parts.insert(0, name.to_string_lossy());
+            let (directory, name) = self.names.places(id).next()?;
+            parts.push(name);
             id = *directory;
         }
-        if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
+        Some(if parts.is_empty() { ".".into() } else { parts.iter().rev().collect() })
     }
 
     fn add(&mut self, inode: Inode) -> Id {
@@ -331,7 +364,8 @@ impl State {
     /// Returns the link count of `id`. That of a directory includes `.`, and `..` of its children.
     fn link_count(&self, id: Id) -> u32 {
         let is_directory = |id| self.inodes[&id].kind == FileType::Directory;
-        let names = self.names.links(id) + usize::from(id == ROOT);
+        // The kernel refuses to link a file whose count is 0.
+        let names = self.names.links(id) + usize::from(id == ROOT || self.anonymous.contains(&id));
         if names == 0 || !is_directory(id) {
             return names as u32;
         }

@@ -10,12 +10,14 @@
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §3.
 
+mod caller;
 mod content;
 mod crash_point;
 mod crash_state;
 mod loss;
 mod recorder;
 mod snapshot;
+mod stacks;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -28,12 +30,14 @@ use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::caller::Caller;
 pub use self::content::Corruption;
 pub use self::crash_point::{CrashPoint, Model};
 pub use self::crash_state::CrashState;
 pub use self::loss::{Loss, LossKind};
 pub use self::recorder::{Recorder, RecorderOptions};
 pub use self::snapshot::{Block, Snapshot};
+pub use self::stacks::{CallStack, Frame, StackRequest};
 use super::FilePattern;
 use super::mounted::{Call, Change, Counter, Id};
 use super::survival::SECTOR_BYTES;
@@ -46,6 +50,8 @@ const BYTES: &str = "bytes";
 pub struct Operation {
     /// The progress of the workload when the operation completed, in the caller's unit.
     pub position: u64,
+    /// Its thread and system call, where they were observed.
+    pub caller: Option<Caller>,
     /// Its place in the disk's journal.
     number: u64,
     time: SystemTime,
@@ -76,6 +82,8 @@ pub(super) enum Effect {
         end: u64,
         journal_end: u64,
         has_failed: bool,
+        /// The pages that it covers. `None`: the whole file.
+        range: Option<Range<u64>>,
     },
     SyncAll,
     /// Only notes the position.

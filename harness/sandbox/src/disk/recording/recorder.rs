@@ -9,10 +9,13 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use super::{BYTES, Call, Effect, OPERATIONS, Operation};
+use super::stacks::StackCollector;
+use super::{BYTES, Call, Caller, Effect, OPERATIONS, Operation, StackRequest};
 
 /// Each operation also counts with this size against the limit, because a replay keeps it in memory.
 const OPERATION_BYTES: u64 = 1024;
+/// How many fsyncs are delayed before the workload makes progress. A first start can have thousands.
+const EARLY_DELAYS_MAX: usize = 16;
 
 /// How a disk is recorded.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
@@ -25,6 +28,10 @@ pub struct RecorderOptions {
     pub fsync_delay: Duration,
     /// The shape of an fsync that fails, and how many of that shape succeed before it.
     pub failing_fsync: Option<(String, usize)>,
+    /// The operations whose call stacks are taken.
+    pub stacks: Vec<StackRequest>,
+    /// Whether to note the files outside the disk that are opened for writing. It slows each such call down.
+    pub watches_outside: bool,
 }
 
 impl RecorderOptions {
@@ -35,6 +42,8 @@ impl RecorderOptions {
             limit_bytes: 1 << 30,
             fsync_delay: Duration::ZERO,
             failing_fsync: None,
+            stacks: Vec::new(),
+            watches_outside: false,
         }
     }
 }
@@ -42,6 +51,8 @@ impl RecorderOptions {
 /// Writes one recording.
 pub struct Recorder {
     pub(in crate::disk) options: RecorderOptions,
+    /// False in live runs, whose plans count on the requests that FUSE alone sends.
+    pub(in crate::disk) observes_system_calls: bool,
     position: Box<dyn Fn() -> u64 + Send + Sync>,
     log: Mutex<Log>,
 }
@@ -52,6 +63,8 @@ struct Log {
     count: usize,
     data_bytes: u64,
     matching_fsyncs: usize,
+    fsyncs: usize,
+    stacks: StackCollector,
     /// Why the recording is incomplete.
     error: Option<io::Error>,
 }
@@ -71,9 +84,17 @@ impl Recorder {
         fs::create_dir_all(&options.directory)?;
         let create = |name| File::create(options.directory.join(name)).map(BufWriter::new);
         let (operations, bytes) = (create(OPERATIONS)?, create(BYTES)?);
-        let log =
-            Log { operations, bytes, count: 0, data_bytes: 0, matching_fsyncs: 0, error: None };
-        Ok(Recorder { options, position, log: Mutex::new(log) })
+        let log = Log {
+            operations,
+            bytes,
+            count: 0,
+            data_bytes: 0,
+            matching_fsyncs: 0,
+            fsyncs: 0,
+            stacks: StackCollector::new(&options),
+            error: None,
+        };
+        Ok(Recorder { options, observes_system_calls: false, position, log: Mutex::new(log) })
     }
 
     fn log(&self) -> MutexGuard<'_, Log> {
@@ -96,17 +117,23 @@ impl Recorder {
         log.count += 1;
         if log.error.is_none() {
             let (position, time) = ((self.position)(), SystemTime::now());
-            let operation = Operation { position, number, time, call, effect };
+            let caller = call.as_ref().and_then(|_| Caller::current());
+            let operation = Operation { position, caller, number, time, call, effect };
+            log.stacks.observe(&operation);
             log.error = log.append(&operation, data, self.options.limit_bytes).err();
         }
         log.count - 1
     }
 
-    /// Delays an fsync, and returns whether it must fail.
+    /// Returns how long to delay the next fsync.
+    pub(in crate::disk) fn next_fsync_delay(&self) -> Duration {
+        let is_early = self.log().fsyncs < EARLY_DELAYS_MAX;
+        if is_early || (self.position)() > 0 { self.options.fsync_delay } else { Duration::ZERO }
+    }
+
+    /// Counts an fsync, and returns whether it must fail.
     pub(in crate::disk) fn begin_fsync(&self, call: &Call) -> bool {
-        if (self.position)() > 0 {
-            std::thread::sleep(self.options.fsync_delay);
-        }
+        self.log().fsyncs += 1;
         let Some((shape, earlier)) = &self.options.failing_fsync else { return false };
         let (mut log, is_match) = (self.log(), call.shape() == *shape);
         log.matching_fsyncs += usize::from(is_match);

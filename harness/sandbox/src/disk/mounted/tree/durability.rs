@@ -5,6 +5,7 @@
 //!
 //! Source: Linux, `fs/ext4/fsync.c` (`i_sync_tid` and `i_datasync_tid`).
 
+use std::ops::Range;
 use std::{fs, io};
 
 use fuser::FileType;
@@ -13,7 +14,7 @@ use nix::fcntl::FallocateFlags;
 use rand::{Rng, RngExt};
 use vfs::VfsFile;
 
-use super::{Call, Id, Open, ROOT, State, Tree, locked};
+use super::{Call, Id, Open, ROOT, State, Tree, limits, locked};
 use crate::disk::FileOperation;
 use crate::disk::book::{Fate, What};
 use crate::disk::faulty_file::Changes;
@@ -25,6 +26,21 @@ use crate::disk::survival::{PAGE_BYTES, Remains};
 
 const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
     to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
+
+/// The changes that one sync covers. By default, these are all changes of its inode so far.
+#[derive(Default)]
+pub(in super::super) struct SyncScope {
+    pub(in super::super) start: Option<SyncStart>,
+    /// Whole pages.
+    pub(in super::super) range: Option<Range<u64>>,
+}
+
+/// The ends of an inode's changes and of its part of the journal when a sync began.
+#[derive(Clone, Copy)]
+pub(in super::super) struct SyncStart {
+    pub(super) end: u64,
+    pub(super) journal_end: u64,
+}
 
 impl Tree {
     /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
@@ -76,6 +92,7 @@ impl Tree {
     ) -> io::Result<()> {
         let clears = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_ZERO_RANGE;
         if !(mode - clears - FallocateFlags::FALLOC_FL_KEEP_SIZE).is_empty() {
+            self.note_limit(limits::REFUSED_FALLOCATE);
             return Err(Errno::EOPNOTSUPP.into());
         }
         let frees = mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE);
@@ -107,22 +124,51 @@ impl Tree {
         Ok(())
     }
 
-    /// Carries out fsync(2) of a file, or fdatasync(2) if `is_data_only`.
-    pub(in super::super) fn sync(&self, file: &Open, is_data_only: bool) -> io::Result<()> {
-        let mut state = self.state();
-        let inode = state.inode(file.id())?;
-        inode.has_buffered_writes = false;
-        let end = if is_data_only { inode.fdatasync_end } else { inode.fsync_end };
-        drop(state);
-        self.record_fsync(file.id(), end, &|| file.sync())?;
-        self.commit(end)
+    pub(in super::super) fn change_count(&self) -> u64 {
+        self.shared.ledger.next()
     }
 
-    pub(in super::super) fn sync_directory(&self, id: Id) -> io::Result<()> {
-        let end = self.state().inode(id)?.fsync_end;
+    /// Returns the start of a sync of `id` that begins now.
+    pub(in super::super) fn sync_start(&self, id: Id, is_data_only: bool) -> io::Result<SyncStart> {
+        let mut state = self.state();
+        let inode = state.inode(id)?;
+        let is_data_only = is_data_only && inode.kind != FileType::Directory;
+        let journal_end = if is_data_only { inode.fdatasync_end } else { inode.fsync_end };
+        Ok(SyncStart { end: self.change_count(), journal_end })
+    }
+
+    /// Carries out fsync(2) of a file, or fdatasync(2) if `is_data_only`.
+    pub(in super::super) fn sync_within(
+        &self,
+        file: &Open,
+        is_data_only: bool,
+        scope: SyncScope,
+    ) -> io::Result<()> {
+        self.state().inode(file.id())?.has_buffered_writes = false;
+        let start = scope.start.map_or_else(|| self.sync_start(file.id(), is_data_only), Ok)?;
+        self.record_fsync(file.id(), start, scope.range, &|| file.sync())?;
+        self.commit(start.journal_end)
+    }
+
+    pub(in super::super) fn sync_directory_within(
+        &self,
+        id: Id,
+        scope: &SyncScope,
+    ) -> io::Result<()> {
+        let start = scope.start.map_or_else(|| self.sync_start(id, false), Ok)?;
         self.shared.faults.strike(Operation::Sync)?;
-        self.record_fsync(id, end, &|| self.shared.faults.power.require())?;
-        self.commit(end)
+        self.record_fsync(id, start, None, &|| self.shared.faults.power.require())?;
+        self.commit(start.journal_end)
+    }
+
+    #[cfg(test)]
+    pub(in super::super) fn sync(&self, file: &Open, is_data_only: bool) -> io::Result<()> {
+        self.sync_within(file, is_data_only, SyncScope::default())
+    }
+
+    #[cfg(test)]
+    pub(in super::super) fn sync_directory(&self, id: Id) -> io::Result<()> {
+        self.sync_directory_within(id, &SyncScope::default())
     }
 
     /// Makes all changes so far durable, as the kernel's writeback does in time.
@@ -210,15 +256,22 @@ impl Tree {
 
     /// Returns the limits of the simulation that the operations so far have met.
     pub(in super::super) fn limits(&self) -> Vec<&'static str> {
+        if self.observes_system_calls() {
+            return self.state().limits.iter().copied().collect();
+        }
         Vec::from_iter(self.state().has_widened_sync.then_some(WIDENED_SYNCS))
     }
 
-    pub(in super::super) fn note_mapped_write(&self) {
-        self.state().has_mapped_writes = true;
+    pub(in super::super) fn observes_system_calls(&self) -> bool {
+        self.recorder.as_ref().is_some_and(|it| it.observes_system_calls)
+    }
+
+    pub(in super::super) fn note_limit(&self, limit: &'static str) {
+        self.state().limits.insert(limit);
     }
 
     pub(in super::super) fn has_mapped_writes(&self) -> bool {
-        self.state().has_mapped_writes
+        self.state().limits.contains(limits::MAPPED_STORES)
     }
 }
 

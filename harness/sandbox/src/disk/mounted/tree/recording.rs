@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use fuser::FileType;
 use nix::libc::{S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG};
 use rustix::fs::{SeekFrom, seek};
 
+use super::durability::SyncStart;
 use super::{Id, ROOT, State, Tree};
 use crate::disk::FileOperation;
 use crate::disk::faulty_file::{Changes, ZEROS};
@@ -122,17 +124,22 @@ impl Tree {
     pub(super) fn record_fsync(
         &self,
         inode: Id,
-        journal_end: u64,
+        SyncStart { end, journal_end }: SyncStart,
+        range: Option<Range<u64>>,
         sync: &dyn Fn() -> io::Result<()>,
     ) -> io::Result<()> {
         let Some(recorder) = &self.recorder else { return sync() };
         let call = Call { operation: FileOperation::Fsync, paths: vec![self.path(inode, None)] };
-        let end = self.shared.ledger.next();
         let has_failed = recorder.begin_fsync(&call);
         if !has_failed {
             sync()?;
         }
-        recorder.record(end, Some(call), Effect::Sync { inode, end, journal_end, has_failed }, &[]);
+        recorder.record(
+            end,
+            Some(call),
+            Effect::Sync { inode, end, journal_end, has_failed, range },
+            &[],
+        );
         if has_failed { Err(nix::errno::Errno::EIO.into()) } else { Ok(()) }
     }
 }

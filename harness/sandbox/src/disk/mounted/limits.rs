@@ -1,0 +1,14 @@
+//! What a recording cannot observe. A report lists each as not checked if the program has used it.
+
+pub(super) const MAPPED_STORES: &str = "intermediate contents of a memory map, because its pages are recorded only at syncs and closes";
+pub(super) const ASYNCHRONOUS_IO: &str =
+    "other orders of concurrent io_uring or AIO requests, such as an fsync that overtakes a write";
+pub(super) const UNSEEN_CALLS: &str = "writes during an fsync, the range of msync, and \
+    O_TMPFILE, for calls that could not be intercepted";
+pub(super) const FOREIGN_SYNCFS: &str = "the effect of syncfs on a path outside the data directory, which counts as another file system";
+pub(super) const REFUSED_TMPFILE: &str =
+    "code that uses O_TMPFILE, because such a file could not be created";
+pub(super) const REFUSED_FALLOCATE: &str =
+    "code that collapses, inserts or unshares ranges with fallocate, which failed with EOPNOTSUPP";
+pub(super) const ATTRIBUTES: &str =
+    "lost changes of modes, owners and extended attributes, which no crash state undoes";

@@ -1,0 +1,363 @@
+//! The callbacks of FUSE.
+
+use std::ffi::OsStr;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use fuser::{
+    BsdFileFlags, Errno, FileHandle, FileType, Filesystem, FopenFlags, INodeNo, InitFlags,
+    KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr,
+    Request, TimeOrNow, WriteFlags,
+};
+use nix::fcntl::{FallocateFlags, OFlag};
+use nix::sys::stat::SFlag;
+use nix::sys::statvfs::statvfs;
+
+use super::Service;
+use crate::disk::FileOperation::{Create, Remove, Rename, Resize, Write};
+use crate::disk::mounted::limits;
+use crate::disk::mounted::reply::{FIRST, FOR_LONG, answer, done, entry, sized};
+use crate::disk::recording::Caller;
+
+fn kind_of(mode: u32) -> FileType {
+    match SFlag::from_bits_truncate(mode & SFlag::S_IFMT.bits()) {
+        SFlag::S_IFIFO => FileType::NamedPipe,
+        SFlag::S_IFSOCK => FileType::Socket,
+        _ => FileType::RegularFile,
+    }
+}
+
+fn time(asked: Option<TimeOrNow>) -> Option<SystemTime> {
+    asked.map(|asked| match asked {
+        TimeOrNow::SpecificTime(time) => time,
+        TimeOrNow::Now => SystemTime::now(),
+    })
+}
+
+impl Filesystem for Service {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        // Saves a request for `security.capability` before each write, where the kernel offers it.
+        let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        Ok(())
+    }
+
+    fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
+        entry(reply, self.tree.look_up(parent.0, name));
+    }
+
+    fn getattr(&self, _: &Request, id: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
+        answer!(reply, self.tree.attributes(id.0), found => reply.attr(&FOR_LONG, &found));
+    }
+
+    fn setattr(
+        &self,
+        request: &Request,
+        id: INodeNo,
+        mode: Option<u32>,
+        uid: Option<u32>,
+        gid: Option<u32>,
+        size: Option<u64>,
+        accessed: Option<TimeOrNow>,
+        modified: Option<TimeOrNow>,
+        _: Option<SystemTime>,
+        _: Option<FileHandle>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<BsdFileFlags>,
+        reply: ReplyAttr,
+    ) {
+        let resized = size.map_or(Ok(()), |size| {
+            self.admit(request.pid(), Resize, &[(id, None)])?;
+            self.tree.truncate(&*self.tree.open(id.0)?, size)
+        });
+        let times = (time(accessed), time(modified));
+        let touched = resized.and_then(|()| self.tree.touch(id.0, mode, (uid, gid), times));
+        let found = touched.and_then(|()| self.tree.attributes(id.0));
+        answer!(reply, found, found => reply.attr(&FOR_LONG, &found));
+    }
+
+    fn readlink(&self, _: &Request, id: INodeNo, reply: ReplyData) {
+        answer!(reply, self.tree.target(id.0), target => reply.data(target.as_encoded_bytes()));
+    }
+
+    fn mknod(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        _: u32,
+        reply: ReplyEntry,
+    ) {
+        let kind = (kind_of(mode), mode & !umask);
+        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
+    }
+
+    fn mkdir(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        reply: ReplyEntry,
+    ) {
+        let kind = (FileType::Directory, mode & !umask);
+        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
+    }
+
+    fn symlink(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        reply: ReplyEntry,
+    ) {
+        let kind = (FileType::Symlink, 0o777);
+        entry(reply, self.make((parent, name), kind, request, target.as_os_str()));
+    }
+
+    fn link(
+        &self,
+        request: &Request,
+        id: INodeNo,
+        parent: INodeNo,
+        name: &OsStr,
+        reply: ReplyEntry,
+    ) {
+        let admitted = self.admit(request.pid(), Create, &[(parent, Some(name))]);
+        entry(reply, admitted.and_then(|()| self.tree.link(id.0, parent.0, name)));
+    }
+
+    fn unlink(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let admitted = self.admit(request.pid(), Remove, &[(parent, Some(name))]);
+        done(reply, admitted.and_then(|()| self.tree.remove(parent.0, name)));
+    }
+
+    fn rmdir(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.unlink(request, parent, name, reply);
+    }
+
+    fn rename(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: INodeNo,
+        new: &OsStr,
+        flags: RenameFlags,
+        reply: ReplyEmpty,
+    ) {
+        let admitted =
+            self.admit(request.pid(), Rename, &[(parent, Some(name)), (target, Some(new))]);
+        done(
+            reply,
+            admitted.and_then(|()| self.tree.rename((parent.0, name), (target.0, new), flags)),
+        );
+    }
+
+    fn create(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        _: i32,
+        reply: ReplyCreate,
+    ) {
+        let kind = (FileType::RegularFile, mode & !umask);
+        let file = self.make((parent, name), kind, request, OsStr::new(""));
+        let opened = file.and_then(|file| Ok((file, self.open_file(file.ino.0)?)));
+        answer!(reply, opened, (file, handle) => {
+            reply.created(&FOR_LONG, &file, FIRST, handle, FopenFlags::FOPEN_KEEP_CACHE);
+        });
+    }
+
+    fn open(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        answer!(reply, self.open_file(id.0), handle => {
+            reply.opened(handle, FopenFlags::FOPEN_KEEP_CACHE);
+        });
+    }
+
+    fn read(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        size: u32,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyData,
+    ) {
+        answer!(reply, self.read_file(handle, offset, size), bytes => reply.data(&bytes));
+    }
+
+    fn write(
+        &self,
+        request: &Request,
+        id: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        data: &[u8],
+        origin: WriteFlags,
+        flags: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyWrite,
+    ) {
+        // The kernel itself sends an fsync after a synchronous write.
+        let is_synchronous = OFlag::from_bits_truncate(flags.0).contains(OFlag::O_DSYNC);
+        // Stores to a memory map are in the page cache already, so they survive a kill.
+        let is_writeback = origin.contains(WriteFlags::FUSE_WRITE_CACHE);
+        if is_writeback {
+            self.tree.note_limit(limits::MAPPED_STORES);
+        }
+        let admitted =
+            self.admit(if is_writeback { 0 } else { request.pid() }, Write, &[(id, None)]);
+        if is_synchronous {
+            Caller::mark_synchronous_write();
+        }
+        let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
+        let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
+        if is_synchronous
+            && !is_writeback
+            && written.is_ok()
+            && let Some(calls) = &self.calls
+        {
+            calls.note_synchronous_write(request.pid(), id.0, offset..offset + data.len() as u64);
+        }
+        answer!(reply, written, bytes => reply.written(bytes as u32));
+    }
+
+    fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
+        reply.ok();
+    }
+
+    fn release(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        _: bool,
+        reply: ReplyEmpty,
+    ) {
+        self.files.remove(handle);
+        reply.ok();
+    }
+
+    fn fsync(
+        &self,
+        request: &Request,
+        id: INodeNo,
+        handle: FileHandle,
+        data: bool,
+        reply: ReplyEmpty,
+    ) {
+        let sync = |scope| self.tree.sync_within(&*self.files.get(handle)?, data, scope);
+        done(reply, self.admit_sync(request.pid(), id, data).and_then(sync));
+    }
+
+    fn opendir(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        let handle = self.directories.add(Arc::new(self.tree.list(id.0)));
+        reply.opened(handle, FopenFlags::empty());
+    }
+
+    fn readdir(
+        &self,
+        _: &Request,
+        id: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        mut reply: ReplyDirectory,
+    ) {
+        if offset == 0 {
+            self.directories.set(handle, Arc::new(self.tree.list(id.0)));
+        }
+        let Ok(listing) = self.directories.get(handle) else { return reply.error(Errno::EBADF) };
+        for ((id, kind, name), next) in listing.iter().zip(1..).skip(offset as usize) {
+            if reply.add(INodeNo(*id), next, *kind, name) {
+                break;
+            }
+        }
+        reply.ok();
+    }
+
+    fn releasedir(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        _: OpenFlags,
+        reply: ReplyEmpty,
+    ) {
+        self.directories.remove(handle);
+        reply.ok();
+    }
+
+    fn fsyncdir(&self, request: &Request, id: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        let scope = self.admit_sync(request.pid(), id, false);
+        done(reply, scope.and_then(|it| self.tree.sync_directory_within(id.0, &it)));
+    }
+
+    fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
+        answer!(reply, statvfs(&self.below).map_err(io::Error::from), of => reply.statfs(
+            of.blocks(),
+            of.blocks_free(),
+            of.blocks_available(),
+            of.files(),
+            of.files_free(),
+            of.block_size() as u32,
+            of.name_max() as u32,
+            of.fragment_size() as u32,
+        ));
+    }
+
+    fn fallocate(
+        &self,
+        request: &Request,
+        id: INodeNo,
+        handle: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: i32,
+        reply: ReplyEmpty,
+    ) {
+        let file = self.admit(request.pid(), Resize, &[(id, None)]).and(self.files.get(handle));
+        let mode = FallocateFlags::from_bits_retain(mode);
+        done(reply, file.and_then(|file| self.tree.allocate(&file, offset, length, mode)));
+    }
+
+    fn setxattr(
+        &self,
+        _: &Request,
+        id: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: i32,
+        _: u32,
+        reply: ReplyEmpty,
+    ) {
+        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.set(name, value, flags)));
+    }
+
+    fn getxattr(&self, _: &Request, id: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.tree.xattrs(id.0).and_then(|xattrs| xattrs.get(name)));
+    }
+
+    fn listxattr(&self, _: &Request, id: INodeNo, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.tree.xattrs(id.0).map(|xattrs| xattrs.list()));
+    }
+
+    fn removexattr(&self, _: &Request, id: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.remove(name)));
+    }
+}

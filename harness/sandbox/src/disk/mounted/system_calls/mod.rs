@@ -1,0 +1,243 @@
+//! Completes the requests of FUSE with what the program's system calls asked for.
+//!
+//! FUSE shows every sync as an fsync of a whole file, under a lock that keeps other threads from writing. So a sync
+//! is intercepted at its entry, and later matched with its FUSE request by the thread's ID:
+//!
+//! ```text
+//! seccomp   write mapped pages back ── fix the SyncScope ── hold, while other threads write ── continue
+//! FUSE                                                                      fsync with that SyncScope
+//! ```
+//!
+//! Nothing here depends on a recording, but only recordings apply a [`SyncScope`] to data so far.
+
+mod hold;
+mod mount;
+mod open;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use nix::libc;
+
+use self::hold::Hold;
+use self::mount::Mount;
+use self::open::OpenCall;
+use super::limits;
+use super::names::Id;
+use super::tree::{SyncScope, Tree};
+use crate::disk::recording::{Caller, Recorder};
+use crate::disk::survival::PAGE_BYTES;
+use crate::isolation::sync_calls::{self, BlockedCall, Rule};
+use crate::process::thread::Thread;
+
+/// The calls that FUSE never sees.
+pub(super) const GLOBAL_SYNCS: [Rule; 2] = [Rule::all(libc::SYS_sync), Rule::all(libc::SYS_syncfs)];
+const FILE_CALLS: &[Rule] = &[
+    Rule::all(libc::SYS_fsync),
+    Rule::all(libc::SYS_fdatasync),
+    Rule::with_flags(libc::SYS_msync, 2, libc::MS_SYNC),
+    Rule::with_flags(libc::SYS_mmap, 3, libc::MAP_SHARED),
+];
+const OUTSIDE_FILES_MAX: usize = 10_000;
+
+/// Observes the system calls on one disk.
+pub(super) struct SystemCalls {
+    tree: Arc<Tree>,
+    mount: OnceLock<Mount>,
+    hold: Hold,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The FUSE fsyncs that each thread's current call will send.
+    expected: BTreeMap<u32, Vec<ExpectedSync>>,
+    /// Files with a shared mapping. A read-only one counts, because mprotect(2) can make it writable.
+    mapped: BTreeSet<Id>,
+    /// Paths outside the disk that were opened for writing.
+    outside: BTreeSet<PathBuf>,
+}
+
+struct ExpectedSync {
+    inode: Id,
+    scope: SyncScope,
+}
+
+impl SystemCalls {
+    pub(super) fn new(tree: Arc<Tree>) -> SystemCalls {
+        SystemCalls { tree, mount: OnceLock::new(), hold: Hold::new(), state: Mutex::default() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts to use the mount at `data`, and returns the calls to intercept besides [`GLOBAL_SYNCS`].
+    pub(super) fn attach(&self, data: &Path) -> io::Result<Vec<Rule>> {
+        // A kernel that can do this also lets an intercepted call continue.
+        sync_calls::without_descriptors(&mut || Ok(()))?;
+        let _ = self.mount.set(Mount::at(data)?);
+        let watches_outside =
+            self.tree.recorder.as_ref().is_some_and(|it| it.options.watches_outside);
+        let flags: &[i32] =
+            if watches_outside { &[libc::O_WRONLY, libc::O_RDWR] } else { &[libc::O_TMPFILE] };
+        Ok(flags.iter().copied().flat_map(open::rules).chain(FILE_CALLS.iter().copied()).collect())
+    }
+
+    pub(super) fn opened_outside(&self) -> BTreeSet<PathBuf> {
+        self.state().outside.clone()
+    }
+
+    /// Stops using the mount, so that it is not busy.
+    pub(super) fn detach(&self) {
+        if let Some(mount) = self.mount.get() {
+            mount.close();
+        }
+    }
+
+    /// Handles an intercepted call. `sync_all` makes the whole disk durable.
+    pub(super) fn handle(&self, call: &mut BlockedCall, sync_all: &dyn Fn()) {
+        self.state().expected.remove(&call.thread);
+        let is_global = matches!(call.number, libc::SYS_sync | libc::SYS_syncfs);
+        // These never reach the machine's own disks.
+        call.result = is_global.then_some(0);
+        let Some((mount, thread)) = self.mount.get().zip(Thread::find(call.thread)) else {
+            self.tree.note_limit(limits::UNSEEN_CALLS);
+            if is_global {
+                sync_all();
+            }
+            return;
+        };
+        let [first, second, _, _, fifth, _] = call.arguments;
+        let inode_of = |descriptor| mount.inode(&thread.descriptor(descriptor));
+        match call.number {
+            libc::SYS_syncfs if matches!(inode_of(first), Ok(None)) => {
+                self.tree.note_limit(limits::FOREIGN_SYNCFS)
+            }
+            libc::SYS_sync | libc::SYS_syncfs => {
+                self.attribute(call.thread);
+                sync_all();
+                self.hold.wait(&thread, self.delay(), &self.tree);
+            }
+            libc::SYS_fsync | libc::SYS_fdatasync => {
+                if let Ok(Some(inode)) = inode_of(first) {
+                    self.begin_sync(
+                        call,
+                        &thread,
+                        vec![ExpectedSync { inode, scope: SyncScope::default() }],
+                    );
+                }
+            }
+            libc::SYS_msync => {
+                let maps = thread.read("maps").unwrap_or_default();
+                let addresses = first..first.saturating_add(second);
+                let parts = maps.lines().filter_map(|it| mount.mapped_part(it, &addresses));
+                self.begin_sync(
+                    call,
+                    &thread,
+                    parts.map(|(inode, bytes)| ExpectedSync::of_pages(inode, &bytes)).collect(),
+                );
+            }
+            libc::SYS_mmap => {
+                if let Ok(Some(inode)) = inode_of(fifth) {
+                    self.state().mapped.insert(inode);
+                }
+            }
+            _ => self.open(call, &thread, mount),
+        }
+    }
+
+    fn open(&self, call: &mut BlockedCall, thread: &Thread, mount: &Mount) {
+        let Some(open) = OpenCall::read(call, thread) else { return };
+        if open.is_tmpfile() {
+            if open.create_tmpfile(call, thread, mount).is_none() {
+                self.tree.note_limit(limits::REFUSED_TMPFILE);
+            }
+        } else if let Some(path) = open.absolute_path().filter(|it| !mount.contains(it)) {
+            let outside = &mut self.state().outside;
+            if outside.len() < OUTSIDE_FILES_MAX {
+                outside.insert(path);
+            }
+        }
+    }
+
+    fn begin_sync(&self, call: &BlockedCall, thread: &Thread, mut syncs: Vec<ExpectedSync>) {
+        let Some(mount) = self.mount.get().filter(|_| !syncs.is_empty()) else { return };
+        let mut files = self.mapped_files();
+        // A sync must cover its own dirty pages, even if their mapping went unnoticed.
+        files.extend(syncs.iter().map(|it| it.inode));
+        let clean = mount.write_back(&self.tree, &files);
+        for sync in &mut syncs {
+            if clean.contains(&sync.inode) || !self.tree.is_open(sync.inode) {
+                sync.scope.start =
+                    self.tree.sync_start(sync.inode, call.number != libc::SYS_fsync).ok();
+            }
+        }
+        self.state().expected.insert(call.thread, syncs);
+        self.hold.wait(thread, self.delay(), &self.tree);
+    }
+
+    fn mapped_files(&self) -> BTreeSet<Id> {
+        let mut state = self.state();
+        state.mapped.retain(|it| self.tree.is_open(*it));
+        state.mapped.clone()
+    }
+
+    fn delay(&self) -> Duration {
+        self.tree.recorder.as_ref().map_or(Duration::ZERO, Recorder::next_fsync_delay)
+    }
+
+    /// Attributes the current request to `thread`, or to the kernel's writeback if that is 0.
+    pub(super) fn attribute(&self, thread: u32) {
+        let caller = Caller::identify(thread);
+        if caller.is_asynchronous() {
+            self.tree.note_limit(limits::ASYNCHRONOUS_IO);
+        }
+        caller.make_current();
+    }
+
+    /// Notes one request of a synchronous write. The kernel sends an fsync after the last.
+    pub(super) fn note_synchronous_write(&self, thread: u32, inode: Id, mut bytes: Range<u64>) {
+        let mut state = self.state();
+        let expected = state.expected.entry(thread).or_default();
+        let earlier = expected.pop().filter(|it| it.inode == inode && it.scope.start.is_none());
+        if let Some(earlier) = earlier.and_then(|it| it.scope.range) {
+            bytes = earlier.start.min(bytes.start)..earlier.end.max(bytes.end);
+        }
+        *expected = vec![ExpectedSync::of_pages(inode, &bytes)];
+    }
+
+    /// Returns the scope of a FUSE fsync. One that was not held at its entry is delayed now.
+    pub(super) fn complete_sync(&self, thread: u32, inode: Id, is_data_only: bool) -> SyncScope {
+        let expected = self.state().expected.get_mut(&thread).and_then(|syncs| {
+            let index = syncs.iter().position(|it| it.inode == inode)?;
+            Some(syncs.remove(index).scope)
+        });
+        if expected.is_none() {
+            self.tree.note_limit(limits::UNSEEN_CALLS);
+        }
+        let mut scope = expected.unwrap_or_default();
+        if scope.start.is_none() {
+            scope.start = self.tree.sync_start(inode, is_data_only).ok();
+            let mut files = self.mapped_files();
+            // The kernel blocks the writeback of a file during its fsync.
+            files.remove(&inode);
+            if let Some(mount) = self.mount.get() {
+                mount.try_write_back(&self.tree, &files);
+            }
+            std::thread::sleep(self.delay());
+        }
+        scope
+    }
+}
+
+impl ExpectedSync {
+    fn of_pages(inode: Id, bytes: &Range<u64>) -> ExpectedSync {
+        let range = bytes.start / PAGE_BYTES * PAGE_BYTES..bytes.end.next_multiple_of(PAGE_BYTES);
+        ExpectedSync { inode, scope: SyncScope { start: None, range: Some(range) } }
+    }
+}
