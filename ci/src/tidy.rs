@@ -4,6 +4,7 @@
 //!   manifests.
 //! - In crates with layers, modules import only earlier layers. Only `compat.rs` is exempt.
 //! - Below the commands, only the bundled target knows the store, and only the YAML target its definitions.
+//! - Code that runs clusters knows nothing of Compose.
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
@@ -92,6 +93,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             complaints.extend(file_complaints(&name, &source));
             complaints.extend(layer_complaint(&name, &source, &library));
             complaints.extend(special_case(&name, &source));
+            complaints.extend(compose_knowledge(&name, &source));
             complaints.extend(untyped_note(&name, &source));
             text.push_str(&source);
         }
@@ -154,6 +156,21 @@ fn special_case(name: &str, source: &str) -> Option<String> {
     let line = code_lines(source)
         .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
     Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
+}
+
+/// Returns a violation if code that runs clusters uses the Compose importer or its output.
+fn compose_knowledge(name: &str, source: &str) -> Option<String> {
+    let folder = name.strip_prefix("harness/src/")?.split('/').next()?;
+    let knows_compose = |line: &&str| {
+        // Sweeps have a method of this name.
+        let line = line.replace("compose(", "");
+        let mut words = line.split(|it: char| !it.is_alphanumeric());
+        words.any(|it| it == "compose" || it.starts_with("Compose"))
+            || [".project()", "::project"].iter().any(|it| line.contains(it))
+    };
+    let applies = ["cluster", "run", "trials"].contains(&folder);
+    let line = code_lines(source).take_while(|_| applies).find(knows_compose)?;
+    Some(format!("{name}: must use node groups and launches, not Compose: `{}`", line.trim()))
 }
 
 /// Returns a violation if code builds a note or looks one up by strings.
@@ -266,6 +283,17 @@ fn read(path: &Path) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn code_that_runs_clusters_must_not_know_compose() {
+        for line in ["use compose::Kind;", "suite.cluster.project()", "own.compose.is_some()"] {
+            for folder in ["cluster", "run", "trials"] {
+                assert!(compose_knowledge(&format!("harness/src/{folder}/a.rs"), line).is_some());
+            }
+            assert_eq!(compose_knowledge("harness/src/targets/a.rs", line), None);
+        }
+        assert_eq!(compose_knowledge("harness/src/trials/a.rs", "table.compose(faults)"), None);
+    }
 
     #[test]
     fn the_workspace_is_tidy() {

@@ -36,8 +36,9 @@ pub use crate::{
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::{Plan, fault::Impaired, suite::Suite},
     targets::{
-        Capability, Launch, Mistake as ValidationError, NodeContext, NodeGroup, Peer, ReplicaState,
-        Status, Target, membership, register as register_target,
+        Capability, Launch, MayExit, Mistake as ValidationError, NodeContext, NodeGroup, NodeKind,
+        Peer, ReplicaState, RestartPolicy, StartCondition, Status, Target, membership,
+        register as register_target,
     },
     trials::runner::{RunResult, Runner},
 };

@@ -40,6 +40,8 @@ pub mod custom;
 mod driver;
 pub mod elements;
 pub mod etcd;
+#[doc(hidden)]
+pub mod exported;
 mod filler;
 pub mod foreign;
 pub mod generator;

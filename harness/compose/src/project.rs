@@ -151,6 +151,13 @@ pub struct Role {
     pub serves_clients: bool,
 }
 
+impl Container {
+    /// Returns its names on all its networks.
+    pub fn host_names(&self) -> Vec<String> {
+        self.names.values().flat_map(|it| it.split_whitespace()).map(str::to_owned).collect()
+    }
+}
+
 impl Kind {
     /// Whether it gets faults.
     pub fn is_node(self) -> bool {

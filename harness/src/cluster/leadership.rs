@@ -112,7 +112,7 @@ impl Cluster {
     pub(crate) fn watches_leaders(&self) -> bool {
         // Blocked queries would count as evidence that a partition has reached clients.
         let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
-        self.nodes.len() > 1
+        self.tested_nodes().count() > 1
             && !blocks_clients
             && self.plan.suite.cluster.supports(Capability::Leader)
     }
@@ -127,9 +127,10 @@ impl Cluster {
 
     /// Records leader changes until the result is dropped.
     pub(crate) fn watch_leaders(&self) -> JoinSet<()> {
-        let (mut tasks, nodes) = (JoinSet::default(), self.nodes.len() as u32);
+        let (mut tasks, nodes) = (JoinSet::default(), self.tested_nodes().count() as u32);
         if self.watches_leaders() {
-            self.nodes.values().for_each(|node| tasks.spawn(watch_role(node.probe.clone(), nodes)));
+            self.tested_nodes()
+                .for_each(|(_, node)| tasks.spawn(watch_role(node.probe.clone(), nodes)));
         }
         tasks
     }
@@ -137,8 +138,9 @@ impl Cluster {
     /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
     /// Among the leaders of several roles, the order of `nodes` decides.
     fn leaders(&self, standings: &Standings, nodes: &[String]) -> Vec<String> {
-        let reached =
-            |name: &str| self.nodes.keys().filter(|it| self.links.connects(name, it)).count();
+        let reached = |name: &str| {
+            self.tested_nodes().filter(|(it, _)| self.links.connects(name, it)).count()
+        };
         let rank = |name: &str| {
             nodes.iter().position(|it| self.nodes[name].probe.node.group().contains(it))
         };

@@ -23,11 +23,16 @@ pub(crate) enum Machine {
 
 impl Shell for Machine {
     fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<String>> {
+        let environment = workloads::exported::environment();
         match self {
-            Machine::Local => Box::pin(command::run(words, timeout)),
-            Machine::Host(agent) => {
-                Box::pin(agent.ask(NodeCall::Run { words: words.to_vec(), patience: timeout }))
+            Machine::Local => {
+                Box::pin(async move { command::run_with(words, &environment, timeout).await })
             }
+            Machine::Host(agent) => Box::pin(agent.ask(NodeCall::Run {
+                environment,
+                words: words.to_vec(),
+                patience: timeout,
+            })),
         }
     }
 }

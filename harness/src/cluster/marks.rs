@@ -51,7 +51,7 @@ impl Scrapers {
         });
         let counters: Vec<Counter> = names.unique().map(|name| Counter::named(name)).collect();
         let (mut tasks, running) = (JoinSet::default(), watch::Sender::new(()));
-        for node in cluster.nodes.values().filter(|_| !counters.is_empty()) {
+        for (_, node) in cluster.tested_nodes().filter(|_| !counters.is_empty()) {
             if let Some(url) = &node.launch.metrics {
                 tasks.spawn(scrape(url.clone(), counters.clone(), running.subscribe()));
             }

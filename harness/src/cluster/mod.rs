@@ -13,6 +13,7 @@ pub mod hosts;
 pub(crate) mod http;
 mod instance;
 pub(crate) mod leadership;
+mod life_cycle;
 mod links;
 mod machine;
 mod maintenance;
@@ -22,7 +23,6 @@ pub mod network;
 mod node;
 pub(crate) mod probe;
 pub(crate) mod restarts;
-mod services;
 pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
@@ -51,7 +51,7 @@ use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::NodeGroup;
-use crate::plan::targets::interface::TargetLookup as _;
+use crate::plan::targets::interface::{Deployment, TargetLookup as _};
 use crate::plan::targets::keyspaces::KeyspaceApi;
 pub use compat::*;
 pub use disks::Disk;
@@ -59,7 +59,7 @@ pub(crate) use instance::DataLocation;
 pub(crate) use links::HeldPackets;
 pub use links::Links;
 pub(crate) use maintenance::FirstSteps;
-use node::{Excuse, Node};
+use node::Node;
 
 /// How long a node may take to answer a new client.
 const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
@@ -70,11 +70,15 @@ const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 /// [disks](Cluster::disk).
 pub struct Cluster {
     links: Links,
-    /// The containers that get no faults, such as a workload. They may use the disks of nodes, so they end first.
-    auxiliaries: BTreeMap<String, Node>,
+    /// All nodes, also those that get no faults.
     nodes: BTreeMap<String, Node>,
     pub(crate) plan: Arc<Plan>,
+    /// The groups that get faults.
     pub(crate) groups: Arc<[NodeGroup]>,
+    all_groups: Arc<[NodeGroup]>,
+    pub(crate) deployment: Deployment,
+    /// The addresses and names of all nodes, as lines of `/etc/hosts`.
+    pub(crate) hosts_file: String,
     pub(crate) timeouts: Timeouts,
     /// Whether nodes record events and request traces, if their target can.
     records_events: bool,
@@ -100,12 +104,12 @@ impl From<&Crash> for checker::notes::Crash {
 impl Cluster {
     /// Returns the client address of each node.
     pub fn addresses(&self) -> BTreeMap<String, SocketAddr> {
-        self.nodes.iter().map(|(name, node)| (name.clone(), node.client)).collect()
+        self.tested_nodes().map(|(name, node)| (name.clone(), node.client)).collect()
     }
 
     /// Returns how each member is asked whether it serves clients.
     pub(crate) fn probes(&self) -> BTreeMap<String, Probe> {
-        let members = self.nodes.iter().filter(|(name, _)| !self.is_spare(name));
+        let members = self.tested_nodes().filter(|(name, _)| !self.is_spare(name));
         members.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
@@ -131,8 +135,9 @@ impl Cluster {
         self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")
     }
 
-    pub(crate) fn auxiliaries(&self) -> &BTreeMap<String, Node> {
-        &self.auxiliaries
+    /// Returns the nodes that get faults.
+    pub(crate) fn tested_nodes(&self) -> impl Iterator<Item = (&String, &Node)> {
+        self.nodes.iter().filter(|(_, node)| node.receives_faults())
     }
 
     pub(crate) fn nodes(&self) -> &BTreeMap<String, Node> {
@@ -147,15 +152,7 @@ impl Cluster {
     }
 
     pub(crate) fn node(&mut self, name: &str) -> Result<&mut Node> {
-        self.nodes
-            .get_mut(name)
-            .or(self.auxiliaries.get_mut(name))
-            .with_context(|| format!("there is no node {name}"))
-    }
-
-    /// Returns the auxiliary containers, and then the nodes.
-    fn containers(&mut self) -> impl Iterator<Item = (&String, &mut Node)> {
-        self.auxiliaries.iter_mut().chain(&mut self.nodes)
+        self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
     pub(crate) fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
@@ -166,7 +163,8 @@ impl Cluster {
     }
 
     /// Kills nodes (SIGKILL), all before waiting for any of them. Returns how each ended, and
-    /// `None` for nodes that had ended by themselves.
+    /// `None` for nodes that had ended by themselves, and were not about to restart. Restart policies rest until
+    /// [`Cluster::restart`].
     pub async fn kill(
         &mut self,
         names: &[String],
@@ -204,7 +202,10 @@ impl Cluster {
     /// itself is skipped, because its exit status has yet to be read by the fault that ordered its
     /// end, or by `crashes`. So is a node that has left the cluster.
     pub async fn restart(&mut self, names: &[String]) -> Result<()> {
-        for name in names {
+        // The order of the first starts puts dependencies first.
+        let mut names = names.to_vec();
+        names.sort_by_key(|name| self.nodes.get(name).map(|it| it.supervision.first_started_at));
+        for name in &names {
             let node = self.node(name)?;
             if !node.is_started && node.restart.is_none() && !self.is_spare(name) {
                 self.node(name)?.start().await?;
@@ -215,6 +216,7 @@ impl Cluster {
 
     /// Stops a node (SIGSTOP). Returns `None` if it had ended by itself.
     pub async fn pause(&mut self, name: &str) -> Result<Option<StateEvidence>> {
+        self.node(name)?.skip_backoff().await?;
         let evidence = self.signal(name, ProcessOrder::Pause).await?;
         if evidence.is_some() {
             self.node(name)?.record(EventKind::Pause, "");
@@ -238,32 +240,7 @@ impl Cluster {
     /// Returns how long each running node has waited for a processor since it was started.
     pub(crate) fn waits(&self) -> Counts {
         let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
-        self.nodes.iter().filter_map(waited).collect()
-    }
-
-    /// Returns nodes that ended by themselves and without a fault that explains it. Each is
-    /// returned once.
-    pub fn crashes(&mut self) -> Result<Vec<Crash>> {
-        let mut crashes = Vec::new();
-        for (name, node) in self.containers() {
-            node.update_state()?;
-            let Some(exit) = node.ended()? else { continue };
-            let excuse = node.excuse(exit)?;
-            if excuse == Some(Excuse::ReachedPoint) {
-                // The fault that ordered the end has yet to read the exit status.
-                continue;
-            }
-            node.is_started = false;
-            if excuse.is_some() || node.has_completed(exit)? {
-                continue;
-            }
-            // This file is only for people who read the logs. What counts is recorded in the
-            // history.
-            let _ = std::fs::write(node.directory.join("exit"), format!("{exit}\n"));
-            let (node, status, end_of_log) = (name.clone(), exit.to_string(), node.end_of_log());
-            crashes.push(Crash { node, status, end_of_log });
-        }
-        Ok(crashes)
+        self.tested_nodes().filter_map(waited).collect()
     }
 
     /// Returns a future that ends with the cause when a host is lost, and never otherwise.
@@ -283,7 +260,7 @@ impl Cluster {
 
     /// Returns the assertions so far of the nodes on this machine. A host may be lost, and not answer.
     pub(crate) fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
-        let local = self.containers().filter(|(_, node)| node.runner.local_disk().is_some());
+        let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
         let reported = local.filter_map(|(name, node)| {
             let assertions: Assertions = node.runner.ask(Request::Assertions).ok()?;
             (!assertions.is_empty()).then(|| (name.clone(), assertions))
@@ -295,11 +272,10 @@ impl Cluster {
     pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
         let mut assertions = BTreeMap::new();
         // A workload must not see the nodes go down, nor judge its own interruption.
-        for container in self.auxiliaries.values_mut() {
-            container.kill().await?;
-            container.stop().await?;
+        for node in self.nodes.values_mut().filter(|it| !it.receives_faults()) {
+            node.kill().await?;
         }
-        let has_peers = self.nodes.len() > 1;
+        let has_peers = self.tested_nodes().count() > 1;
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
             if has_peers && node.probe.journal.leads(name) {
                 tokio::time::sleep(LEADER_STOP_DELAY).await;
@@ -308,7 +284,7 @@ impl Cluster {
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
         self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;
-        for (name, node) in self.containers() {
+        for (name, node) in &mut self.nodes {
             let reported: Option<Assertions> = node.runner.ask(Request::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
@@ -320,6 +296,6 @@ impl Cluster {
 impl Drop for Cluster {
     /// Ends all processes before the first disk is unmounted.
     fn drop(&mut self) {
-        self.containers().for_each(|(_, node)| node.runner.abandon());
+        self.nodes.values_mut().for_each(|node| node.runner.abandon());
     }
 }

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use results::events::Journal;
 use workloads::{BoxFuture, Standing};
 
+use crate::cluster::life_cycle::AfterStart;
 use crate::cluster::machine::Machine;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::interface::{ReplicaState, Status, Target};
@@ -24,6 +25,7 @@ pub(crate) struct Probe {
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
     pub(super) is_stopping: Arc<AtomicBool>,
+    pub(super) after_start: AfterStart,
 }
 
 impl Probe {
@@ -39,6 +41,7 @@ impl Probe {
             home,
             data,
             nodes,
+            support_nodes: Vec::new(),
             local_home,
             schism,
             groups,
@@ -50,20 +53,28 @@ impl Probe {
             node: Arc::new(node),
             journal: Journal::default(),
             is_stopping: Arc::default(),
+            after_start: AfterStart::default(),
         }
     }
 
     /// Returns an error unless the node serves clients.
     pub(crate) async fn answers(&self, timeout: Duration) -> Result<()> {
+        self.after_start.check()?;
+        self.passes_ready_check(timeout).await
+    }
+
+    pub(super) async fn passes_ready_check(&self, timeout: Duration) -> Result<()> {
         self.bounded(timeout, self.target.ready(&self.node, timeout)).await
     }
 
     pub(crate) async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
+        self.after_start.check()?;
         self.bounded(timeout, self.target.status(&self.node, timeout)).await
     }
 
     pub(crate) async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
+        self.after_start.check()?;
         self.bounded(timeout, self.target.replica_state(&self.node, timeout)).await
     }
 

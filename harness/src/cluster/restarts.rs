@@ -39,6 +39,7 @@ impl Cluster {
     ) -> Result<bool> {
         self.advance_restart(name, Duration::MAX).await?;
         let node = self.node(name)?;
+        node.skip_backoff().await?;
         if !node.is_running() {
             return Ok(false);
         }

@@ -1,28 +1,28 @@
-//! Starts a cluster: builds its network, prepares and starts its nodes, and waits for their answers.
+//! Builds a cluster: its network, and the files, images and host names of its nodes.
 
 use std::collections::BTreeMap;
+use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
 use results::RunDirectory;
 use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
-use tokio::time::{Instant, sleep};
 use workloads::{Driver, Speaks};
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, LOG, Request, disk_of, own_program, write_file};
+use super::instance::{Instance, Request, disk_of, own_program, write_file};
+use super::life_cycle::AfterStart;
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
 use super::node::{Node, Runner, instance_setup};
 use super::probe::Probe;
-use super::{Cluster, GREETING_TIMEOUT, Links, catch_up};
+use super::{Cluster, Links, catch_up};
 use crate::plan::Plan;
-use crate::plan::suite::Timeouts;
 use crate::plan::targets::{DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, fatal_patterns};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
@@ -47,54 +47,66 @@ impl Cluster {
     }
 
     async fn build(plan: &Plan, directory: &RunDirectory, records_events: bool) -> Result<Cluster> {
-        let (names, members) = (plan.suite.node_names(), plan.suite.member_names());
+        workloads::exported::clear();
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
         let (groups, timeouts) = (plan.suite.groups().into(), plan.suite.timeouts);
         let mut cluster = Cluster {
             links,
             nodes: BTreeMap::new(),
-            auxiliaries: BTreeMap::new(),
+            all_groups: plan.suite.all_groups().into(),
+            deployment: plan.suite.cluster.database().deployment(),
+            hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
             groups,
             timeouts,
             records_events,
         };
-        for name in &names {
-            let mut node = cluster.prepare(plan, name, directory.node(name)).await?;
-            if !members.contains(name) {
+        let mut launches = Vec::new();
+        for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {
+            let probe = cluster.probe(plan, &name, &directory.node(&name))?;
+            let launch = probe.target.launch(plan, &probe.node);
+            launches
+                .push((probe, launch.with_context(|| format!("failed to prepare node {name}"))?));
+        }
+        cluster.publish_host_names(&launches)?;
+        let members = plan.suite.member_names();
+        for (probe, launch) in launches {
+            let name = probe.node.name.clone();
+            let mut node = cluster.prepare(probe, launch, directory.node(&name)).await?;
+            if node.receives_faults() && !members.contains(&name) {
                 node.state = MemberState::Spare(None);
             }
-            cluster.nodes.insert(name.clone(), node);
-        }
-        for name in plan.suite.auxiliary_names() {
-            let container = cluster.prepare(plan, &name, directory.node(&name)).await?;
-            cluster.auxiliaries.insert(name, container);
+            cluster.nodes.insert(name, node);
         }
         Ok(cluster)
     }
 
-    /// Records the processes and leaders of this cluster from now on.
-    pub(crate) fn record_to(&mut self, journal: &Journal) {
-        for (_, node) in self.containers() {
-            node.probe.journal = journal.clone();
+    /// Collects the names of all nodes. If any has host names, the processes of this run can then resolve them all.
+    fn publish_host_names(&mut self, launches: &[(Probe, Launch)]) -> Result<()> {
+        for (Probe { node, .. }, launch) in launches {
+            for name in &launch.host_names {
+                let is_word =
+                    !name.is_empty() && !name.contains(|it: char| it.is_whitespace() || it == '#');
+                ensure!(is_word, "{name:?} cannot be a host name of {}", node.name);
+            }
+            let names = launch.host_names.iter().chain([&node.name]).unique().join(" ");
+            writeln!(self.hosts_file, "{} {names}", node.address.ip())?;
         }
+        if launches.iter().all(|(_, launch)| launch.host_names.is_empty()) {
+            return Ok(());
+        }
+        ensure!(
+            matches!(self.links.network, Network::Namespaces(_)),
+            "`host-names` needs network namespaces on this machine"
+        );
+        sandbox::network::names::publish(&self.hosts_file)
     }
 
-    /// Starts the members for the first time, and sets them up.
-    pub(crate) async fn launch(&mut self) -> Result<()> {
-        let (plan, members) = (Arc::clone(&self.plan), self.plan.suite.member_names());
-        if let Some(project) = plan.suite.cluster.project() {
-            self.start_services(project).await?;
-        } else {
-            for NodeGroup { mut nodes, .. } in plan.suite.groups() {
-                nodes.retain(|it| members.contains(it));
-                self.start_group(&plan, &nodes).await?;
-            }
+    /// Records the processes and leaders of this cluster from now on.
+    pub(crate) fn record_to(&mut self, journal: &Journal) {
+        for node in self.nodes.values_mut() {
+            node.probe.journal = journal.clone();
         }
-        let setup =
-            plan.suite.cluster.database().setup(&plan.suite, &self.contexts(&members)).await;
-        setup.context("`setup` failed to form a cluster")?;
-        members.iter().try_for_each(|name| self.disk(name)?.mark_ready())
     }
 
     /// Repeats the setup of a running cluster with one group.
@@ -102,33 +114,6 @@ impl Cluster {
         let (suite, target) = (&self.plan.suite, self.plan.suite.cluster.database());
         let nodes = self.contexts(&suite.member_names());
         target.setup_group(suite, &nodes).await.and(target.setup(suite, &nodes).await)
-    }
-
-    /// Starts a stopped node. Returns why it has not answered within `timeout`, by default the suite's.
-    pub(crate) async fn start_and_wait(
-        &mut self,
-        name: &str,
-        timeout: Option<Duration>,
-    ) -> Result<Option<String>> {
-        let timeouts = Timeouts { startup: timeout.or(self.timeouts.startup), ..self.timeouts };
-        self.node(name)?.start().await?;
-        await_answer(self.node(name)?, &timeouts).await
-    }
-
-    /// Starts nodes together, waits until they are ready, and runs the `setup` of their role.
-    async fn start_group(&mut self, plan: &Plan, names: &[String]) -> Result<()> {
-        self.restart(names).await?;
-        for name in names {
-            let node = self.node(name)?;
-            if let Some(why) = await_answer(node, &plan.suite.timeouts).await? {
-                bail!(
-                    "node {name} did not start: {why} (see {})",
-                    node.directory.join(LOG).display()
-                );
-            }
-        }
-        let nodes = self.contexts(names);
-        plan.suite.cluster.database().setup_group(&plan.suite, &nodes).await
     }
 
     /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
@@ -146,7 +131,7 @@ impl Cluster {
     /// Returns the source of the clients of this cluster.
     pub(crate) fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
-            &self.nodes.values().next().expect("a cluster has nodes").probe;
+            &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
         target.driver_with(node)
     }
 
@@ -156,21 +141,28 @@ impl Cluster {
 
     /// Waits until all nodes have caught up with each other. Before that they refuse reads.
     pub async fn ready(&self) -> Result<()> {
-        let (probes, pairs) = (self.probes(), self.nodes.len() * self.nodes.len() / 2);
+        self.caught_up().await
+    }
+
+    /// Returns the wait of [`Cluster::ready`], which does not borrow the cluster.
+    pub(crate) fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
+        let probes = self.probes();
+        let pairs = self.nodes.len() * self.nodes.len() / 2;
         let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;
-        let ready = catch_up::wait(&probes, deadline).await;
         let is_on_hosts = matches!(self.links.network, Network::Hosts(_));
         let hint = if is_on_hosts { " (the hosts must reach each other's ports)" } else { "" };
-        ready.map_err(|why| {
-            anyhow!("the cluster did not become ready (`timeouts.startup`): {why}{hint}")
-        })
+        async move {
+            catch_up::wait(&probes, deadline).await.map_err(|why| {
+                anyhow!("the cluster did not become ready (`timeouts.startup`): {why}{hint}")
+            })
+        }
     }
 
     /// Writes the files of a node, without starting it.
-    async fn prepare(&self, plan: &Plan, name: &str, directory: PathBuf) -> Result<Node> {
-        let probe = self.probe(plan, name, &directory)?;
+    async fn prepare(&self, probe: Probe, mut launch: Launch, directory: PathBuf) -> Result<Node> {
+        let plan = &*self.plan;
+        let name = probe.node.name.as_str();
         let failed = || format!("failed to prepare node {name}");
-        let mut launch = probe.target.launch(plan, &probe.node).with_context(failed)?;
         if self.records_events
             && let Some(inspector) = probe.target.inspector()
         {
@@ -179,6 +171,7 @@ impl Cluster {
         }
         // A target that names no `program` starts its server directly.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
+            _ if !probe.node.group().receives_faults() => {}
             (Some(build), None, Some(first)) => build.clone_into(first),
             (Some(build), Some(own), _) if build != own && probe.node.group().program.is_none() => {
                 bail!(
@@ -222,13 +215,12 @@ impl Cluster {
             .network
             .namespace(&node.name)
             .context("an image needs network namespaces")?;
-        let (service, peers) = (launch.service.as_ref(), node.nodes.iter());
-        let hosts = || peers.map(|it| format!("{} {}\n", it.address.ip(), it.name)).join("");
+        let container = launch.container.as_ref();
         let guest = Guest {
-            name: service.map_or(&node.name, |it| &it.hostname).clone(),
-            options: service.map(|it| it.options.clone()),
+            name: container.map_or(&node.name, |it| &it.hostname).clone(),
+            options: container.map(|it| it.options.clone()),
             home: node.home.clone(),
-            hosts: service.map_or_else(hosts, |it| it.hosts.clone()),
+            hosts: container.map_or(&self.hosts_file, |it| &it.hosts).clone(),
             launcher: node.schism.clone(),
         };
         Rootfs::mount(&Image::open(image)?, volume.as_deref(), &guest, network, &launch.environment)
@@ -245,7 +237,7 @@ impl Cluster {
             (Machine::Local, local_home.clone(), own_program()?)
         };
         let target = plan.suite.cluster.database();
-        let group = |node: &str| self.groups.iter().find(|it| it.contains(node));
+        let group = |node: &str| self.all_groups.iter().find(|it| it.contains(node));
         let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
         let serves_redis_cli = plan.live_scenario().is_some()
             && !target.is_sandboxed()
@@ -275,8 +267,9 @@ impl Cluster {
             home,
             local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
+            support_nodes: plan.suite.support_names().into_iter().map(peer).collect(),
             schism,
-            groups: self.groups_with(name),
+            groups: Arc::clone(&self.all_groups),
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
@@ -285,36 +278,7 @@ impl Cluster {
             node: Arc::new(node),
             journal: Journal::default(),
             is_stopping: Arc::default(),
+            after_start: AfterStart::default(),
         })
-    }
-}
-
-/// Waits for the first answer of a node. Returns `None` when it came, else why it did not.
-async fn await_answer(node: &mut Node, timeouts: &Timeouts) -> Result<Option<String>> {
-    let timeout = timeouts.startup.unwrap_or(node.launch.startup);
-    let deadline = Instant::now() + timeout;
-    loop {
-        if let Some(exit) = node.ended()? {
-            return Ok(Some(format!("it {exit}; end of its log: {}", node.end_of_log())));
-        }
-        let began = Instant::now();
-        match node.probe.answers(GREETING_TIMEOUT).await {
-            Ok(()) => return Ok(None),
-            Err(error) if Instant::now() > deadline => {
-                let (client, log) = (node.client, node.end_of_log());
-                let hint = match node.runner.machine() {
-                    Machine::Local => String::new(),
-                    Machine::Host(_) => format!(" (this machine must reach {client} directly)"),
-                };
-                return Ok(Some(format!(
-                    "not ready within {timeout:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
-                )));
-            }
-            // An expensive check must leave CPU time for the server.
-            Err(_) => {
-                sleep(began.elapsed().clamp(Duration::from_millis(5), Duration::from_millis(500)))
-                    .await;
-            }
-        }
     }
 }

@@ -225,7 +225,7 @@ impl FaultAction for FileCorruption {
             return Ok(Healed::Over);
         }
         let FileCorruptionAct { node, files, mode } = &self.act;
-        if cx.cluster.nodes().len() == 1 {
+        if cx.cluster.tested_nodes().count() == 1 {
             cx.cluster.disk(node)?.save_backup()?;
         }
         let change = cx.cluster.disk(node)?.corrupt(cx.fault, files.clone(), *mode, true)?;

@@ -45,7 +45,7 @@ pub(crate) fn require_secrets(suite: &Suite) -> Result<()> {
 
 /// Keeps the names of a suite and its nodes from being masked, because results are found by them.
 pub(super) fn register_names(suite: &Suite) {
-    for name in suite.node_names().iter().chain(&suite.auxiliary_names()).chain([&suite.suite]) {
+    for name in suite.node_names().iter().chain(&suite.support_names()).chain([&suite.suite]) {
         secrets::add_public_name(name);
     }
 }

@@ -8,6 +8,7 @@ use workloads::{Invocation, Workload};
 use super::assertions;
 use super::container_workloads::ContainerWorkloads;
 use super::context::RunContext;
+use super::crash_loops::await_stable_nodes;
 use super::evidence::service_probe::probe_service;
 use super::evidence::slow_start::await_answers;
 use super::final_phase::read_final_state;
@@ -47,12 +48,19 @@ impl<'r> Conductor<'r> {
             supervisor.cluster.settle_disks().await?;
         }
         containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
-        clients.can_connect().await?;
+        supervisor
+            .cluster
+            .deployment
+            .not_checked
+            .iter()
+            .try_for_each(|it| recorder.not_checked(it))?;
+        supervisor.cluster.supervising(clients.can_connect()).await??;
+        supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
         if plan.suite.workloads.is_empty() {
-            return supervisor.record_crashes();
+            return await_stable_nodes(supervisor).await;
         }
         if !containers.has_load_ended(supervisor) {
             await_answers(supervisor, &mut timer, &generators).await?;
@@ -73,6 +81,7 @@ impl<'r> Conductor<'r> {
         } else if is_quiescent && !containers.has_load_ended(supervisor) {
             probe_service(supervisor, &timer, &generators).await?;
         }
+        await_stable_nodes(supervisor).await?;
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
             recorder.note(&changes)?;
         }
@@ -124,7 +133,7 @@ impl Drop for Conductor<'_> {
 
 /// Carries out operations one after the other, while there are neither faults nor clients.
 async fn invoke_serially(
-    supervisor: &Supervisor<'_>,
+    supervisor: &mut Supervisor<'_>,
     phase: &str,
     of: impl Fn(&dyn Workload) -> Vec<Invocation>,
 ) -> Result<()> {
@@ -141,7 +150,7 @@ async fn invoke_serially(
         for invocation in invocations {
             let mut event = invoked(run.recorder.fresh_process(), &node, &invocation);
             run.recorder.record(&mut event)?;
-            complete(&mut event, client.invoke(&invocation).await);
+            complete(&mut event, supervisor.cluster.supervising(client.invoke(&invocation)).await?);
             run.recorder.record(&mut event)?;
             client.broken().cloned().map_or(Ok(()), Err)?;
         }

@@ -30,18 +30,10 @@ impl ContainerWorkloads {
     pub(super) fn find(
         plan: &Plan,
         directory: &RunDirectory,
-        cluster: &mut Cluster,
+        _cluster: &mut Cluster,
     ) -> Result<ContainerWorkloads> {
         let mut found = ContainerWorkloads::default();
         let Some(project) = plan.suite.cluster.project() else { return Ok(found) };
-        for key in &project.ignored {
-            found.not_checked.push(format!("what depends on {key}, which schism does not apply"));
-        }
-        for name in cluster.restarted_by_policy() {
-            found.not_checked.push(format!(
-                "why {name} exited during start-up, before its restart policy brought it up"
-            ));
-        }
         for load in &mut found.plan.insert(plan.clone()).suite.workloads {
             if let WorkloadSpec::TestTemplate(options) = &mut load.workload
                 && options.is_in_containers()
@@ -77,7 +69,7 @@ impl ContainerWorkloads {
         for name in &self.self_driven {
             run.progress.phase("workload");
             while cluster.is_running(name) && Instant::now() < deadline {
-                sleep(GLANCE).await;
+                cluster.supervising(sleep(GLANCE)).await?;
             }
             if !cluster.is_running(name) {
                 continue;
@@ -95,11 +87,6 @@ impl ContainerWorkloads {
                 run.recorder.lacks_evidence(&format!(
                     "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
                 ))?;
-            }
-        }
-        for name in cluster.restarted_by_policy() {
-            if run.plan.suite.cluster.project().is_some_and(|it| it.container(&name).may_exit) {
-                run.recorder.not_checked(&format!("why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"))?;
             }
         }
         supervisor.record_crashes()

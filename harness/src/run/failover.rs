@@ -31,6 +31,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// Appoints the primary of a cluster.
 pub(crate) struct Failover {
     recorder: Recorder,
+    /// The primary and its replicas.
+    nodes: Vec<String>,
     primary: String,
     /// Since when the primary is missing.
     missing: Option<Instant>,
@@ -47,17 +49,28 @@ pub(crate) struct Failover {
 }
 
 impl Failover {
-    /// Begins with `primary`, which the nodes follow already.
-    pub(crate) fn new(primary: String, recorder: Recorder) -> Failover {
+    /// Begins with the first of `nodes` as the primary.
+    pub(crate) fn new(nodes: Vec<String>, recorder: Recorder) -> Failover {
         Failover {
             recorder,
-            primary,
+            primary: nodes[0].clone(),
+            nodes,
             missing: None,
             fenced: BTreeSet::new(),
             followers: BTreeSet::new(),
             copying: BTreeSet::new(),
             asked: None,
             promoted: None,
+        }
+    }
+
+    /// Takes the first node that claims to lead as the primary.
+    pub(crate) async fn find_primary(&mut self, cluster: &Cluster) {
+        for name in &self.nodes {
+            let standing = cluster.nodes()[name].probe.role(cluster.timeouts.command()).await;
+            if standing.is_ok_and(|it| it.leads) {
+                return self.primary.clone_from(name);
+            }
         }
     }
 
@@ -73,7 +86,7 @@ impl Failover {
             match promoted.await? {
                 Ok(()) => {
                     self.missing = None;
-                    let nodes = cluster.addresses().into_keys();
+                    let nodes = self.nodes.iter().cloned();
                     self.followers = nodes.filter(|node| *node != name).collect();
                     let from = Some(std::mem::replace(&mut self.primary, name.clone()));
                     self.recorder.note(&notes::Failover { from, to: name, failed: None })?;
@@ -88,7 +101,8 @@ impl Failover {
         if self.promoted.is_some() {
             return Ok(());
         }
-        let nodes = cluster.probes();
+        let mut nodes = cluster.probes();
+        nodes.retain(|name, _| self.nodes.contains(name));
         let asked = self.asked.get_or_insert_with(|| spawn(ask(nodes)));
         if !asked.is_finished() {
             return Ok(());
@@ -96,7 +110,7 @@ impl Failover {
         let standings = asked.await?;
         self.asked = None;
         self.copying.retain(|node| !standings.contains_key(node));
-        let nodes = cluster.addresses().into_keys().collect::<Vec<_>>();
+        let nodes = self.nodes.clone();
         let is_faulted = self.is_primary_faulted(cluster, nemesis, &nodes);
         let links = &*cluster.links();
         let connects = |one: &str, other: &str| links.connects(one, other);
@@ -155,8 +169,7 @@ impl Failover {
         let fenced = self.fenced.len();
         self.fenced.retain(|node| self.followers.contains(node));
         if self.fenced.len() < fenced {
-            let nodes = cluster.plan.suite.node_names();
-            cluster.links().fence(&self.fenced, &nodes)?;
+            cluster.links().fence(&self.fenced, &self.nodes)?;
         }
         cluster.restart(&due).await
     }

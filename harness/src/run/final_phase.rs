@@ -115,7 +115,7 @@ impl FinalPhase<'_, '_> {
     /// Runs the final transactions. A subprocess client may read an old snapshot on all nodes alike,
     /// so its reads are repeated while writes are missing, for as long as replicas may lag.
     async fn read_transactions(
-        &self,
+        &mut self,
         workload: &dyn Workload,
         load: &Load,
         history: &History,
@@ -131,7 +131,7 @@ impl FinalPhase<'_, '_> {
         }
         self.run.recorder.awaits_data(Some(workload.keyspace()))?;
         for time in self.attempt_times() {
-            sleep_until(time).await;
+            self.supervisor.cluster.supervising(sleep_until(time)).await?;
             self.read_all_nodes(workload, load, reads.clone(), history).await?;
             let latest = self.run.recorder.history()?;
             if checkers.iter().all(|checker| checker.check(&latest).verdict == Verdict::Valid) {
@@ -190,7 +190,7 @@ impl FinalPhase<'_, '_> {
             }
         }
         for time in self.attempt_times().into_iter().skip(1) {
-            sleep_until(time).await;
+            self.supervisor.cluster.supervising(sleep_until(time)).await?;
             let history = self.drain_once(drain, load, self.supervisor.members()).await?;
             if drain.completeness(&history) == Verdict::Valid {
                 return Ok(true);
@@ -201,14 +201,17 @@ impl FinalPhase<'_, '_> {
 
     /// Makes one pass over `nodes`, and returns the history with it.
     async fn drain_once(
-        &self,
+        &mut self,
         drain: &Drain<'_>,
         load: &Load,
         nodes: Vec<Node>,
     ) -> Result<History> {
         let followers = self.followers(drain.workload, load, &self.run.recorder.history()?);
         let reads = self.final_reads_of(drain.workload, load, nodes, drain.first.clone());
-        reads.run_with(&drain.begin_pass(), &followers).await?;
+        self.supervisor
+            .cluster
+            .supervising(reads.run_with(&drain.begin_pass(), &followers))
+            .await??;
         self.run.recorder.history()
     }
 
@@ -240,7 +243,7 @@ impl FinalPhase<'_, '_> {
     }
 
     async fn read_all_nodes(
-        &self,
+        &mut self,
         workload: &dyn Workload,
         load: &Load,
         invocations: Vec<Invocation>,
@@ -251,7 +254,9 @@ impl FinalPhase<'_, '_> {
         let followers =
             if may_refuse { self.followers(workload, load, history) } else { Vec::new() };
         let reads = self.final_reads_of(workload, load, self.supervisor.members(), invocations);
-        self.record_unanswered(&reads.run_with(&|_, _| None, &followers).await?)
+        let unanswered =
+            self.supervisor.cluster.supervising(reads.run_with(&|_, _| None, &followers)).await??;
+        self.record_unanswered(&unanswered)
     }
 
     fn final_reads_of(

@@ -23,11 +23,7 @@ pub(crate) fn search_logs(
 ) -> Result<Vec<String>> {
     let mut lines = BTreeMap::new();
     let mut shapes = BTreeMap::new();
-    for (node, state) in cluster
-        .nodes()
-        .iter()
-        .chain(cluster.auxiliaries())
-        .filter(|(_, it)| !it.launch.fail_on_log.is_empty())
+    for (node, state) in cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
     {
         let patterns = fatal_patterns(&state.launch.fail_on_log)?;
         let log = run.node(node).join("node.log");

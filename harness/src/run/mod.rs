@@ -20,6 +20,7 @@ mod conductor;
 mod container_workloads;
 mod context;
 pub(crate) mod control;
+mod crash_loops;
 pub(crate) mod drain;
 pub(crate) mod evidence;
 mod failover;
@@ -93,10 +94,8 @@ pub(crate) async fn run_with(
 ) -> Result<()> {
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
-    let journal = Journal::create(
-        directory,
-        &[plan.suite.node_names(), plan.suite.auxiliary_names()].concat(),
-    );
+    let journal =
+        Journal::create(directory, &[plan.suite.node_names(), plan.suite.support_names()].concat());
     let journal =
         journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
     cluster.record_to(&journal);
@@ -123,7 +122,7 @@ async fn conduct(
 ) -> Result<()> {
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
-    let clients = await_service(plan, &cluster).await?;
+    let clients = await_service(plan, &mut cluster).await?;
     let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
     for workload in &clients.workloads {
         workload.keep_output_in(&directory.outputs());
@@ -157,14 +156,14 @@ async fn conduct(
 }
 
 /// Waits until the cluster serves clients.
-async fn await_service(plan: &Plan, cluster: &Cluster) -> Result<Clients> {
-    cluster.ready().await?;
+async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
+    cluster.supervising(cluster.caught_up()).await??;
     let clients = Clients::new(plan, cluster.addresses(), cluster.driver());
     if plan.suite.cluster.supports(Capability::Leader) {
         // Servers answer before their replicas have found the leader.
-        let joined =
-            quiesce(&cluster.probes(), plan.suite.timeouts.startup(), Duration::ZERO).await;
-        joined.map_err(|why| {
+        let probes = cluster.probes();
+        let joined = quiesce(&probes, plan.suite.timeouts.startup(), Duration::ZERO);
+        cluster.supervising(joined).await?.map_err(|why| {
             anyhow!("the servers did not form a cluster within `timeouts.startup`: {why}")
         })?;
     }

@@ -299,6 +299,8 @@ impl Nemesis {
                 None => sleep(POLL_INTERVAL).await,
             }
             self.follow_changes(cluster).await?;
+            cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
+            cluster.supervise().await?;
         }
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
         cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
@@ -356,5 +358,6 @@ impl Nemesis {
 /// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a
 /// change.
 fn runs(cluster: &mut Cluster, state: &ActiveFault) -> bool {
-    !state.action.is_over() || state.started.iter().any(|node| cluster.is_running(node))
+    !state.action.is_over()
+        || state.started.iter().any(|node| cluster.is_running_or_restarting(node))
 }

@@ -80,7 +80,7 @@ impl Retries {
         supervisor: &mut Supervisor<'_>,
         error: &str,
     ) -> Result<bool> {
-        supervisor.record_crashes()?;
+        supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
             // As in the phase `quiesce`, the nodes get back the time that they have waited for a CPU.
             let before = std::mem::replace(&mut self.waits, supervisor.cluster.waits());

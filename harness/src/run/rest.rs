@@ -112,11 +112,14 @@ impl QuiescePhase<'_, '_> {
         self.supervisor.await_failover(deadline).await?;
         let mut unrest = self.supervisor.settle_members(deadline).await?;
         if unrest.is_none() {
-            unrest = quiesce(&self.supervisor.cluster.probes(), timeout, SETTLE).await.err();
+            let probes = self.supervisor.cluster.probes();
+            let rest = quiesce(&probes, timeout, SETTLE);
+            unrest = self.supervisor.cluster.supervising(rest).await?.err();
         }
         if unrest.is_none() && !self.has_digests().await {
             let history = self.run.recorder.history()?;
-            let result = self.run.clients.await_equal_copies(&history, timeout).await;
+            let comparison = self.run.clients.await_equal_copies(&history, timeout);
+            let result = self.supervisor.cluster.supervising(comparison).await?;
             self.has_compared = result == Ok(true);
             unrest = result.err();
         }

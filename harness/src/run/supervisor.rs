@@ -1,4 +1,4 @@
-//! Supervises the nodes throughout a run: records their crashes, fails over, and follows the membership.
+//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes, fails over, and follows the membership.
 
 use std::time::Duration;
 
@@ -29,18 +29,31 @@ pub(super) struct Supervisor<'r> {
 impl<'r> Supervisor<'r> {
     pub(super) fn new(run: RunContext<'r>, cluster: Cluster) -> Supervisor<'r> {
         let suite = &run.plan.suite;
-        let primary =
-            suite.node_names().into_iter().next().filter(|_| suite.cluster.is_appointed());
-        let failover = primary.map(|it| Failover::new(it, run.recorder.clone()));
+        let failover = suite
+            .cluster
+            .is_appointed()
+            .then(|| Failover::new(suite.client_nodes(), run.recorder.clone()));
         Supervisor { run, cluster, nemesis: Nemesis::new(run.recorder.clone()), failover }
     }
 
     /// Does the periodic work while faults may be active.
     pub(super) async fn poll(&mut self) -> Result<()> {
-        self.record_crashes()?;
-        self.cluster.apply_restart_policies().await?;
+        self.supervise().await?;
         self.nemesis.look(&mut self.cluster).await?;
         self.fail_over().await
+    }
+
+    /// Records crashes, and applies the restart policies.
+    pub(super) async fn supervise(&mut self) -> Result<()> {
+        self.record_crashes()?;
+        self.cluster.supervise().await
+    }
+
+    /// Finds out which node the servers have begun with as their primary.
+    pub(super) async fn find_primary(&mut self) {
+        if let Some(failover) = &mut self.failover {
+            failover.find_primary(&self.cluster).await;
+        }
     }
 
     /// Records the nodes that have exited unexpectedly since the last call.
@@ -79,6 +92,7 @@ impl<'r> Supervisor<'r> {
     pub(super) async fn await_failover(&mut self, deadline: Instant) -> Result<()> {
         while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
         {
+            self.supervise().await?;
             self.fail_over().await?;
             sleep(GLANCE).await;
         }
@@ -95,7 +109,7 @@ impl<'r> Supervisor<'r> {
                 ));
             }
             sleep(GLANCE).await;
-            self.record_crashes()?;
+            self.supervise().await?;
             self.nemesis.follow_changes(&mut self.cluster).await?;
         }
         Ok(None)
@@ -110,7 +124,7 @@ impl<'r> Supervisor<'r> {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);
             let survey = survey(&nodes).await.map_err(|error| error.to_string());
             let settled = survey.and_then(|it| it.check_settled().map(|()| it.latest));
-            self.record_crashes()?;
+            self.supervise().await?;
             match settled.and_then(|view| self.cluster.members().dismiss_refused(group, &view)) {
                 Ok(()) => drop(groups.pop()),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::context::RunContext;
 use super::control::Session;
+use super::crash_loops::StabilityWatch;
 use super::evidence::recovery_phase::Recovery;
 use super::evidence::warm_up::WarmUp;
 use super::leader_changes::LeaderChanges;
@@ -92,6 +93,9 @@ pub(super) async fn run_timeline(
     followed.and(work.supervisor.heal().await)?;
     let mut timer = RecoveryTimer::start();
     let has_recovered = work.extend_recovery(&timer).await?;
+    if has_recovered {
+        work.await_stable_nodes().await?;
+    }
     run.phase(Phase::Over.name())?;
     let end = Instant::now();
     let generators = work.stop().await?;
@@ -117,7 +121,34 @@ impl<'r> Work<'_, 'r> {
         self.workers.request_stop();
         // A test command may be waiting for a quiet period.
         drop(self.quiet);
-        self.workers.finish().await
+        self.supervisor.cluster.supervising(self.workers.finish()).await?
+    }
+
+    /// Whether the clients may work for longer than planned.
+    fn may_extend(&self) -> bool {
+        let suite = &self.run.plan.suite;
+        // `liveness` has a deadline of its own, and any later success would satisfy it.
+        let checkers = crate::plan::promises(suite, &Budget::default());
+        !suite.phases.recovery.is_zero() && checkers.iter().all(|it| it.name() != "liveness")
+    }
+
+    /// Lets the clients work until restarted nodes stay up, because a crash loop may need requests.
+    async fn await_stable_nodes(&mut self) -> Result<()> {
+        if !self.may_extend() || self.supervisor.nemesis.has_late_change() {
+            return Ok(());
+        }
+        let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
+        let mut watch = StabilityWatch::start();
+        while !watch.is_over(self.supervisor)? {
+            if self.run.recorder.tally().invoked >= operations_max {
+                return self.run.recorder.not_checked(
+                    "whether restarted nodes stay up under load: give the clients a `rate`",
+                );
+            }
+            sleep(GLANCE).await;
+            self.poll().await?;
+        }
+        Ok(())
     }
 
     /// Returns the current time on the timeline.
@@ -137,9 +168,7 @@ impl<'r> Work<'_, 'r> {
         {
             return Ok(true);
         }
-        // `liveness` has a deadline of its own, and any later success would satisfy it.
-        let checkers = crate::plan::promises(suite, &Budget::default());
-        let may_wait = !length.is_zero() && checkers.iter().all(|it| it.name() != "liveness");
+        let may_wait = self.may_extend();
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.nemesis.has_seen_crash()

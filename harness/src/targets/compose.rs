@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use compose::test_commands::shared_directory;
-use compose::{Compose, Kind, Project};
+use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use sandbox::image::Content;
 use sandbox::isolation::exec::is_listening;
 use workloads::test_template::QuietRequests;
@@ -16,7 +16,15 @@ use super::yaml::Definition;
 use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
 use crate::plan::Plan;
 use crate::plan::suite::{Mistake, Suite, steps};
-use crate::plan::targets::{Description, NodeRole};
+use crate::plan::targets::interface::Deployment;
+use crate::plan::targets::membership::MembershipApi;
+use crate::plan::targets::{
+    ContainerOptions, Description, MayExit, NodeKind, NodeRole, RestartPolicy, StartCondition,
+};
+
+/// Many services exit until their peers are up, and count on their restart policy. Without a health check, they must
+/// stay up for this long.
+const STABLE_UPTIME: Duration = Duration::from_secs(2);
 
 pub(super) struct ComposeTarget {
     project: Arc<Project>,
@@ -49,6 +57,8 @@ impl ComposeTarget {
             ready: None,
             leader: None,
             volume: None,
+            after_start: Vec::new(),
+            membership: None,
             ..own.clone()
         };
         Ok(ComposeTarget {
@@ -93,12 +103,48 @@ fn refuse_launch_keys(own: &Description) -> Result<(), Mistake> {
         ("stop-timeout", own.stop_timeout.is_some()),
         ("private-tmp", own.private_tmp.is_some()),
         ("roles", !own.roles.is_empty()),
-        ("promote", !own.promote.is_empty()),
-        ("membership", own.membership.is_some()),
+        ("restart", own.restart.is_some()),
+        ("may-exit", own.may_exit.is_some()),
+        ("host-names", !own.host_names.is_empty()),
     ];
     let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     Err(Mistake::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
         .help("to change how services run, name a further Compose file in `compose.overrides`"))
+}
+
+/// Adds the life cycle and the container of `service` to a launch.
+fn with_service(launch: Launch, service: Service, node: &NodeContext) -> Launch {
+    let restart = match service.restart {
+        Restart { attempts: 0, .. } => RestartPolicy::Never,
+        Restart { always: true, .. } => RestartPolicy::Always,
+        Restart { .. } => RestartPolicy::OnFailure,
+    };
+    let depends_on = service.depends_on.into_iter().map(|(name, condition)| match condition {
+        Condition::Started => (name, StartCondition::Started),
+        Condition::Healthy => (name, StartCondition::Healthy),
+        Condition::Completed => (name, StartCondition::Completed),
+    });
+    let may_flap = restart != RestartPolicy::Never && service.health_check.is_none();
+    let health_check = service.health_check.filter(|_| service.is_health_awaited);
+    Launch {
+        command: service.options.command.clone(),
+        startup: launch.startup.max(service.start_period),
+        depends_on: Some(depends_on.collect()),
+        restart,
+        restarts_max: service.restart.attempts,
+        may_exit: MayExit::Any(service.may_exit),
+        health_check: health_check.map(|it| node.in_image(&it)),
+        min_uptime: if may_flap { STABLE_UPTIME } else { Duration::ZERO },
+        may_be_job: service.may_be_job,
+        is_workload: service.kind == Kind::Workload,
+        container: Some(ContainerOptions {
+            hostname: service.hostname,
+            hosts: service.hosts,
+            options: service.options,
+            post_start: service.post_start,
+        }),
+        ..launch
+    }
 }
 
 impl Target for ComposeTarget {
@@ -120,16 +166,18 @@ impl Target for ComposeTarget {
             let program = QuietRequests::below(&shared_directory(run)).program()?;
             environment.insert("ANTITHESIS_STOP_FAULTS".to_owned(), program.display().to_string());
         }
-        let launch = self.definition.launch(plan, node)?;
+        if !self.own.promote.is_empty() || self.own.membership.is_some() {
+            // The files `leader` and `wiped` there tell an entrypoint how to rejoin.
+            environment.insert("SCHISM_HOME".to_owned(), node.home.display().to_string());
+        }
+        let launch = with_service(self.definition.launch(plan, node)?, service, node);
         Ok(Launch {
-            command: service.options.command.clone(),
+            host_names: container.host_names(),
             environment,
             metrics: launch.metrics.filter(|_| container.kind == Kind::Server),
             stop_signal: container.stop_signal,
             stop_timeout: container.stop_seconds.map(Duration::from_secs),
-            startup: launch.startup.max(service.start_period),
             private_tmp: false,
-            service: Some(service),
             ..launch
         })
     }
@@ -167,13 +215,19 @@ impl Target for ComposeTarget {
         }
         Box::pin(async move {
             let is_listening = is_listening(&node.home)?;
+            // A workload may share its image, and thus a health check that it never passes, with the servers.
+            if self.project.container(&node.name).kind == Kind::Workload {
+                return Ok(());
+            }
             if self.has_clients(node) || self.own.port.is_some() && node.group().serves_clients {
                 self.definition.ready(node, timeout).await?;
             }
             let Some(check) = self.project.container(&node.name).health_check()? else {
                 return self.check_listening(&node.name, is_listening);
             };
-            node.exec(&check).await.context("its health check fails")
+            node.run(&node.in_image(&check), node.timeouts.command())
+                .await
+                .context("its health check fails")
         })
     }
 
@@ -209,7 +263,38 @@ impl Target for ComposeTarget {
     }
 
     fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
-        self.definition.groups(nodes)
+        let others = self.project.containers.iter().filter(|it| !it.kind.is_node());
+        let others = others.map(|it| NodeGroup {
+            kind: if it.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support },
+            image: Some(it.image.clone()),
+            ..NodeGroup::new("", std::slice::from_ref(&it.name))
+        });
+        self.definition.groups(nodes).into_iter().chain(others).collect()
+    }
+
+    fn deployment(&self) -> Deployment {
+        let describe = |key| format!("what depends on {key}, which schism does not apply");
+        Deployment {
+            interfaces: Some(self.project.interfaces()),
+            not_checked: self.project.ignored.iter().map(describe).collect(),
+            await_setup_hint: self.project.await_setup.then_some(
+                "set `await-setup: false` under `compose` in a suite (`schism init --compose`)",
+            ),
+            job_hint: "If it is meant to exit, list it in `compose.jobs`; if it is a server, give it a `healthcheck` or `expose` its port",
+            ..self.definition.deployment()
+        }
+    }
+
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        self.definition.membership()
+    }
+
+    fn promote<'a>(
+        &'a self,
+        node: &'a NodeContext,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<()>> {
+        self.definition.promote(node, timeout)
     }
 
     fn capabilities(&self) -> Vec<Capability> {

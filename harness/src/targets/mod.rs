@@ -12,5 +12,6 @@ pub use registry::register;
 pub use crate::plan::suite::validate::Mistake;
 pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
 pub use crate::plan::targets::{
-    Capability, Launch, NodeContext, NodeGroup, Peer, Sign, membership,
+    Capability, Launch, MayExit, NodeContext, NodeGroup, NodeKind, Peer, RestartPolicy, Sign,
+    StartCondition, membership,
 };

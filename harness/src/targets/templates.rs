@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::plan::suite::variables::TEMPLATE_NAMES;
 use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
-use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup};
+use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The directory `{{clients}}`, below that of a node.
 pub(super) const CLIENTS_DIRECTORY: &str = "clients";
@@ -33,6 +33,9 @@ pub(crate) struct Variables {
     pub(crate) members: Vec<Member>,
     /// The nodes that start outside the cluster.
     pub(crate) spares: Vec<Member>,
+    /// The nodes that get no faults. Templates reach them through `roles`.
+    #[serde(skip)]
+    pub(crate) support_nodes: Vec<Member>,
 }
 
 /// One of all nodes.
@@ -54,22 +57,22 @@ pub(crate) struct Addresses {
 
 impl From<&NodeContext> for Variables {
     fn from(node: &NodeContext) -> Variables {
+        let member =
+            |it: &Peer| Member { node: it.name.clone(), ip: it.address.ip(), addresses: None };
         let peers = |is_spare: bool| {
-            node.nodes.iter().filter(move |it| it.is_spare == is_spare).map(|it| Member {
-                node: it.name.clone(),
-                ip: it.address.ip(),
-                addresses: None,
-            })
+            node.nodes.iter().filter(move |it| it.is_spare == is_spare).map(member)
         };
+        let mut all = node.nodes.iter().chain(&node.support_nodes);
         Variables {
             node: node.name.clone(),
-            number: node.nodes.iter().position(|it| it.name == node.name).unwrap_or_default() + 1,
+            number: all.position(|it| it.name == node.name).unwrap_or_default() + 1,
             ip: node.address.ip(),
             port: node.address.port(),
             home: node.home.clone(),
             data: node.data.clone(),
             members: peers(false).collect(),
             spares: peers(true).collect(),
+            support_nodes: node.support_nodes.iter().map(member).collect(),
         }
     }
 }
@@ -108,6 +111,7 @@ impl Variables {
             data: home.join("data"),
             home,
             spares: members.clone(),
+            support_nodes: Vec::new(),
             members,
         }
     }
@@ -116,10 +120,9 @@ impl Variables {
 impl Templates {
     pub(crate) fn new(groups: &[NodeGroup], variables: Variables) -> Templates {
         let members_of = |group: &NodeGroup| {
-            let members = group
-                .nodes
-                .iter()
-                .filter_map(|node| variables.members.iter().find(|it| it.node == *node));
+            let members = group.nodes.iter().filter_map(|node| {
+                variables.members.iter().chain(&variables.support_nodes).find(|it| it.node == *node)
+            });
             members
                 .map(|it| context! { node => it.node, ip => it.ip, port => group.port })
                 .collect::<Value>()

@@ -203,6 +203,7 @@ impl Runner {
     /// Starts a program. Its output goes to files, because its children could keep a pipe open.
     fn spawn(&self, name: &str, scratch: &Path, log: &AssertionLog) -> io::Result<Child> {
         let mut command = Command::new(self.shared.options.directory.join(name));
+        command.envs(crate::exported::environment());
         command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);
         command.env(OUTPUT_VARIABLE, log.next_path()?).env("ANTITHESIS_OUTPUT_DIR", scratch);
         command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);

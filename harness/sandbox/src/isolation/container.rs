@@ -62,6 +62,10 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
     command.args(arguments);
     if let Some(image) = &image {
         command.env_clear().envs(&image.environment);
+        // The harness lists the variables that a `setup` has exported.
+        for name in std::env::var("SCHISM_EXPORTED").unwrap_or_default().split_whitespace() {
+            command.envs(std::env::var_os(name).map(|value| (name, value)));
+        }
         if image.entry == Entry::Join {
             return exec::run(home, image, &mut command);
         }

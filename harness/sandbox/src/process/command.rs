@@ -1,5 +1,6 @@
 //! Runs a short command of a target, such as the one that shows whether a node is ready.
 
+use std::collections::BTreeMap;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -26,9 +27,18 @@ impl Drop for KillOnDrop {
 ///
 /// *Errors*: it does not end with exit code 0 within `patience`.
 pub async fn run(words: &[String], patience: Duration) -> Result<String> {
+    run_with(words, &BTreeMap::new(), patience).await
+}
+
+/// Runs `words` as [`run`] does, with further environment variables.
+pub async fn run_with(
+    words: &[String],
+    environment: &BTreeMap<String, String>,
+    patience: Duration,
+) -> Result<String> {
     let [program, arguments @ ..] = words else { bail!("there is no command") };
     let mut command = tokio::process::Command::new(program);
-    command.args(arguments).kill_on_drop(true).stdin(Stdio::null());
+    command.args(arguments).envs(environment).kill_on_drop(true).stdin(Stdio::null());
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
     let child = command.spawn().with_context(|| format!("failed to start {program}"))?;
     let mut group = KillOnDrop(child.id().map(|id| Pid::from_raw(id.cast_signed())));

@@ -124,6 +124,7 @@ pub(super) fn variables(
     let home = directory.join(node);
     let data = home.join("data");
     Variables {
+        support_nodes: Vec::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),

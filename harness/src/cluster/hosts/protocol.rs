@@ -90,6 +90,7 @@ pub(in crate::cluster) enum NodeCall {
     Order(ProcessOrder),
     /// Runs a command of the target, while other calls go on.
     Run {
+        environment: std::collections::BTreeMap<String, String>,
         words: Vec<String>,
         patience: Duration,
     },

@@ -33,6 +33,8 @@ pub(in crate::cluster) enum Request {
         environment: BTreeMap<String, String>,
         program: Option<String>,
     },
+    /// Adds to the environment of the next start.
+    Export(BTreeMap<String, String>),
     /// Answered by the executables of the node's processes.
     Executables,
     /// Answered by whether the process is prevented from opening files.
@@ -125,6 +127,7 @@ impl Instance {
                 self.start.environment.extend(environment);
                 Value::Null
             }
+            Request::Export(variables) => json!(self.start.environment.extend(variables)),
             Request::Executables => json!(self.process()?.executables()),
             Request::LacksFiles => json!(self.process()?.lacks_files()),
             Request::DenyFiles => {

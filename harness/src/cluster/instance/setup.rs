@@ -121,6 +121,8 @@ impl Instance {
 
     /// Makes a stopped node as new, except that its data is the directory `data`, which is moved.
     pub(crate) fn reset(&mut self, data: &Path) -> Result<()> {
+        // Only this fills the mounts that are not on the disk.
+        self.seed_new_disk()?;
         self.data.replace_with(data)?;
         (self.is_disk_new, self.assertions) = (false, None);
         for entry in std::fs::read_dir(&self.home)? {

@@ -55,10 +55,11 @@ pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
 }
 
 fn interfaces(suite: &Suite) -> Vec<Interface> {
-    if let Some(project) = suite.cluster.project() {
-        return project.interfaces();
+    if let Some(interfaces) = suite.cluster.database().deployment().interfaces {
+        return interfaces;
     }
-    let (mut interfaces, groups) = (Interface::numbered(&suite.node_names()), suite.groups());
+    let mut interfaces = Interface::numbered(&[suite.node_names(), suite.support_names()].concat());
+    let groups = suite.all_groups();
     for interface in &mut interfaces {
         interface.has_default_route =
             groups.iter().any(|it| it.image.is_some() && it.contains(&interface.node));

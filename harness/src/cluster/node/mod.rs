@@ -18,11 +18,11 @@ use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 
 use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request, write_file};
+use crate::cluster::life_cycle::Supervision;
 use crate::cluster::marks;
 use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
-use crate::cluster::services::Supervision;
 use crate::cluster::tasks::JoinSet;
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
@@ -68,7 +68,7 @@ pub(crate) struct Node {
     pub(super) may_exit_by: BTreeSet<u64>,
     /// How the last process ended, if one of these faults excused that.
     pub(super) allowed_exit: Option<ExitEvidence>,
-    pub(super) supervision: Supervision,
+    pub(crate) supervision: Supervision,
 }
 
 /// Why the end of a process is not a crash of the store.
@@ -117,16 +117,24 @@ impl Node {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
         self.hits_before = self.hits().unwrap_or_default();
         self.log_start = self.directory.join(LOG).metadata().map_or(0, |it| it.len());
+        let exported = workloads::exported::environment();
+        if !exported.is_empty() {
+            self.runner.ask::<()>(Request::Export(exported))?;
+        }
         self.record(EventKind::Start, "");
         self.runner.order::<()>(ProcessOrder::Start).await?;
         self.identify();
         self.is_started = true;
-        self.supervision.restart_at = None;
+        self.release();
         self.exit_on_old_copy = None;
         if self.allowed_exit.take().is_some() {
             self.may_exit_by.clear();
         }
         Ok(())
+    }
+
+    pub(crate) fn receives_faults(&self) -> bool {
+        self.probe.node.group().receives_faults()
     }
 
     /// Returns whether its process runs, paused or not.
@@ -140,30 +148,28 @@ impl Node {
         self.kill_by(ProcessOrder::Kill).await
     }
 
-    /// Kills the node by `order`. Returns `None` if it had ended by itself.
+    /// Kills the node by `order`, and holds it. Returns `None` if it had ended by itself, and no restart was due.
     pub(super) async fn kill_by(&mut self, order: ProcessOrder) -> Result<Option<ExitEvidence>> {
-        // From here on, the fault decides when the node runs again.
-        self.supervision.restart_at = None;
         if !self.is_started {
-            return Ok(None);
+            return self.hold();
         }
         let Ended { was_running, exit } = self.end_process(order).await?;
         let is_ours = was_running && exit.signal == Some(Signal::SIGKILL as i32);
         if is_ours || self.excuse(exit)? == Some(Excuse::BadDisk) {
             self.is_started = false;
         }
-        Ok(is_ours.then_some(exit))
+        Ok(self.hold()?.or(is_ours.then_some(exit)))
     }
 
     /// Shuts the node down, or kills it if it does not stop in time. Returns `None` if it had ended
     /// by itself, which is reported elsewhere.
     pub(crate) async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
-            return Ok(None);
+            return self.hold();
         }
         let Ended { was_running, exit } = self.end_process(ProcessOrder::Terminate).await?;
         self.is_started = !was_running;
-        Ok(was_running.then_some(exit))
+        Ok(self.hold()?.or(was_running.then_some(exit)))
     }
 
     /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be

@@ -358,12 +358,13 @@ impl Suite {
     /// Returns the names of the nodes, in order.
     pub fn node_names(&self) -> Vec<String> {
         let numbered = || (1..=self.cluster.nodes).map(|number| format!("n{number}")).collect();
-        self.cluster.project().map_or_else(numbered, compose::Project::nodes)
-    }
-
-    /// Returns the names of the containers that run beside the nodes, and get no faults.
-    pub(crate) fn auxiliary_names(&self) -> Vec<String> {
-        self.cluster.project().map(|it| it.names(|kind| !kind.is_node())).unwrap_or_default()
+        let Some(project) = self.cluster.project() else { return numbered() };
+        let mut names = project.nodes();
+        if self.cluster.spares > 0 {
+            // The last nodes are the spares, and only servers can join.
+            names.sort_by_key(|it| project.container(it).kind == compose::Kind::Server);
+        }
+        names
     }
 
     /// Returns the names of the nodes that are members at first, in order.

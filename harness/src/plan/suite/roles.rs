@@ -2,16 +2,28 @@
 
 use itertools::Itertools as _;
 
-use super::{Mistake, Placement, Step, Suite, different_nodes, steps};
+use super::{Mistake, NODES_MAX, Placement, Step, Suite, different_nodes, steps};
 use crate::plan::targets::NodeGroup;
 
 impl Suite {
-    /// Returns the target's groups of nodes in start order, each with its port.
+    /// Returns the groups that get faults.
     pub(crate) fn groups(&self) -> Vec<NodeGroup> {
+        self.all_groups().into_iter().filter(NodeGroup::receives_faults).collect()
+    }
+
+    /// Returns the names of the jobs and other nodes that get no faults.
+    pub(crate) fn support_names(&self) -> Vec<String> {
+        let groups = self.all_groups().into_iter().filter(|it| !it.receives_faults());
+        groups.flat_map(|it| it.nodes).collect()
+    }
+
+    /// Returns the target's groups of nodes, each with its port.
+    pub(crate) fn all_groups(&self) -> Vec<NodeGroup> {
         let target = self.cluster.database();
         let mut groups = target.groups(&self.node_names());
         for group in &mut groups {
             group.port.get_or_insert_with(|| target.ports()[0]);
+            group.serves_clients &= group.receives_faults();
         }
         groups
     }
@@ -42,12 +54,13 @@ impl Suite {
 
 /// Checks that every node has exactly one role, if the target has roles.
 pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
-    let (roles, mut unassigned) = (suite.groups(), suite.node_names());
+    let roles = suite.all_groups();
+    let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|it| validate_image(it, suite))?;
     let at = steps!["cluster", "target", "roles"];
-    for (index, NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
+    for (index, role @ NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
         let below = |key: &str| [&at[..], steps![index, key]].concat();
-        if name.is_empty() && roles.len() > 1
+        if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
             || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
         {
             return Err(Mistake::at(
@@ -55,11 +68,15 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
                 "must consist of letters, digits, `-` and `_`",
             ));
         }
-        if roles[..index].iter().any(|it| it.name == *name) {
+        if !name.is_empty() && roles[..index].iter().any(|it| it.name == *name) {
             return Err(Mistake::at(&below("name"), format!("two roles are named `{name}`")));
         }
         if nodes.is_empty() {
             return Err(Mistake::at(&below("nodes"), "names no node"));
+        }
+        if !role.receives_faults() {
+            validate_support_nodes(suite, nodes, &below("nodes"))?;
+            continue;
         }
         different_nodes(suite, nodes, &below("nodes"))?;
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
@@ -78,6 +95,31 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
     }
     if !roles.iter().any(|it| it.serves_clients) {
         return Err(Mistake::at(at, "no role serves clients"));
+    }
+    Ok(())
+}
+
+fn validate_support_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), Mistake> {
+    if !suite.cluster.hosts.is_empty() || !suite.cluster.database().is_sandboxed() {
+        return Err(Mistake::at(
+            at,
+            "a role without faults needs network namespaces on this machine",
+        ));
+    }
+    let all = [suite.node_names(), suite.support_names()].concat();
+    if all.len() > NODES_MAX {
+        return Err(Mistake::at(at, format!("there are more than {NODES_MAX} nodes in all")));
+    }
+    for node in nodes {
+        if node.trim_matches('.').is_empty()
+            || !node.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
+        {
+            return Err(Mistake::at(at, format!("`{node}` cannot name a directory")));
+        }
+        if all.iter().filter(|it| *it == node).count() > 1 {
+            return Err(Mistake::at(at, format!("there is another node {node}"))
+                .help("`cluster.nodes` counts only the nodes that get faults; lower it, or use another name"));
+        }
     }
     Ok(())
 }

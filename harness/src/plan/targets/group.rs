@@ -10,6 +10,8 @@ pub struct NodeGroup {
     pub name: String,
     /// The nodes, including spare ones.
     pub nodes: Vec<String>,
+    /// Whether they get faults, and whether they keep running.
+    pub kind: NodeKind,
     /// The port on which they serve. `None`: the first of the target's ports.
     pub port: Option<u16>,
     /// Whether clients and final reads use these nodes.
@@ -26,12 +28,27 @@ pub struct NodeGroup {
     pub(crate) program: Option<String>,
 }
 
+/// The part that a group has in a test.
+///
+/// `cluster.nodes` counts only tested nodes. Other groups name their nodes freely, and serve no clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NodeKind {
+    /// Its nodes get faults.
+    Tested,
+    /// Its nodes run without faults, and may exit with code 0.
+    Support,
+    /// Its nodes must exit with code 0 before the test begins.
+    Job,
+}
+
 impl NodeGroup {
     /// Returns a group that serves clients, and runs without an image.
     pub fn new(name: &str, nodes: &[String]) -> NodeGroup {
         NodeGroup {
             name: name.to_owned(),
             nodes: nodes.to_vec(),
+            kind: NodeKind::Tested,
             port: None,
             serves_clients: true,
             changes_members: true,
@@ -40,6 +57,10 @@ impl NodeGroup {
             volume: None,
             program: None,
         }
+    }
+
+    pub(crate) fn receives_faults(&self) -> bool {
+        self.kind == NodeKind::Tested
     }
 
     pub(crate) fn contains(&self, node: &str) -> bool {

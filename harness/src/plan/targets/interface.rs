@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use results::marks::Marks;
+use sandbox::network::fabric::Interface;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
@@ -61,6 +62,12 @@ pub trait Target: Send + Sync {
     #[doc(hidden)]
     fn recorded_marks(&self, text: &str) -> Marks {
         compat::recorded_marks(&self.capabilities(), text)
+    }
+
+    /// Returns what concerns the nodes as a whole.
+    #[doc(hidden)]
+    fn deployment(&self) -> Deployment {
+        Deployment::default()
     }
 
     /// Returns an error if this machine lacks something that the clients need.
@@ -127,7 +134,7 @@ pub trait Target: Send + Sync {
         true
     }
 
-    /// Sets up the members of one group, when they are ready and before the next group starts.
+    /// Sets up the members of one group, when they are ready and before the groups that depend on them start.
     fn setup_group<'a>(
         &'a self,
         _suite: &'a Suite,
@@ -188,6 +195,21 @@ pub trait Target: Send + Sync {
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { bail!("{} cannot promote a node", self.name()) })
     }
+}
+
+/// The settings of a target that belong to no single node.
+#[derive(Default)]
+pub struct Deployment {
+    /// `None`: the nodes get consecutive addresses.
+    pub(crate) interfaces: Option<Vec<Interface>>,
+    /// What no run of this target checks.
+    pub(crate) not_checked: Vec<String>,
+    /// If the test begins only after a node has reported `setup_complete`: how to turn that off.
+    pub(crate) await_setup_hint: Option<&'static str>,
+    /// How to declare a job.
+    pub(crate) job_hint: &'static str,
+    /// Whether [`Status::catching_up`] is always 0.
+    pub(crate) is_always_caught_up: bool,
 }
 
 /// Finds the target that a cluster names. The registry of targets implements this.

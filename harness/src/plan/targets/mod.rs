@@ -15,6 +15,7 @@ mod group;
 pub(crate) mod inspection;
 pub(crate) mod interface;
 pub(crate) mod keyspaces;
+mod life_cycle;
 mod marks;
 pub mod membership;
 mod node;
@@ -33,10 +34,12 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
 pub use capability::Capability;
-pub use group::NodeGroup;
+pub use group::{NodeGroup, NodeKind};
+pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
+pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
 pub use marks::Sign;
 pub(crate) use marks::fatal_patterns;
-pub(crate) use node::Shell;
+pub(crate) use node::{ContainerOptions, Shell};
 pub use node::{Launch, NodeContext, Peer};
 pub use role::NodeRole;
 pub use sandbox::process::StopSignal;
@@ -123,6 +126,18 @@ pub struct Description {
     /// The command that forms the cluster, once all nodes are ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub setup: Vec<String>,
+    /// When a node is started again after it has exited by itself. The default is never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<RestartPolicy>,
+    /// Whether an exit that `restart` follows is no violation, or the exit codes for which that holds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub may_exit: Option<MayExit>,
+    /// A command that runs after each start of a node, and is repeated until it succeeds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub after_start: Vec<String>,
+    /// Names by which nodes, commands and clients find a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub host_names: Vec<String>,
     /// The command that makes a node the primary, for servers that do not elect one themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub promote: Vec<String>,
@@ -254,6 +269,14 @@ impl Description {
             ready: own.ready.or(base.ready),
             leader: own.leader.or(base.leader),
             setup: if own.setup.is_empty() { base.setup } else { own.setup },
+            restart: own.restart.or(base.restart),
+            may_exit: own.may_exit.or(base.may_exit),
+            after_start: if own.after_start.is_empty() {
+                base.after_start
+            } else {
+                own.after_start
+            },
+            host_names: if own.host_names.is_empty() { base.host_names } else { own.host_names },
             promote: if own.promote.is_empty() { base.promote } else { own.promote },
             client: own.client.or(base.client),
             operations: if inherits_operations { base.operations } else { own.operations },

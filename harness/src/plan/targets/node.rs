@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use sandbox::image::RunOptions;
 use workloads::BoxFuture;
 
-use super::{NodeGroup, StopSignal};
+use super::{MayExit, NodeGroup, RestartPolicy, StartCondition, StopSignal};
 use crate::plan::suite::Timeouts;
 
 /// A node's addresses and directories. Paths are those of the node's machine.
@@ -24,8 +25,10 @@ pub struct NodeContext {
     pub home: PathBuf,
     /// The directory for its data. Disk faults affect only this one.
     pub data: PathBuf,
-    /// All nodes in the order of their numbers, this one included.
+    /// All nodes that get faults, in the order of their numbers.
     pub nodes: Vec<Peer>,
+    /// The jobs, and the other nodes that get no faults.
+    pub support_nodes: Vec<Peer>,
     /// The counterpart of `home` in the run directory, on this machine.
     pub(crate) local_home: PathBuf,
     /// The `schism` program of this run.
@@ -47,10 +50,25 @@ impl NodeContext {
         self.local_home.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
     }
 
-    /// Runs `command` in the node's image, within `timeouts.command`.
-    pub(crate) async fn exec(&self, command: &[String]) -> Result<()> {
+    /// Returns the command that runs `command` in the node's image.
+    pub(crate) fn in_image(&self, command: &[String]) -> Vec<String> {
         let launcher = self.home.join(sandbox::image::EXEC_SCRIPT).display().to_string();
-        self.run(&[&[launcher], command].concat(), self.timeouts.command()).await
+        [&[launcher], command].concat()
+    }
+
+    /// Sets a secret environment variable for the nodes, commands and subprocess clients that start from now on.
+    ///
+    /// Returns an error unless `name` consists of letters, digits and `_`, and `value` has no NUL.
+    pub fn export(&self, name: &str, value: &str) -> Result<()> {
+        let is_name = name.starts_with(|it: char| !it.is_ascii_digit())
+            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+        ensure!(
+            is_name && !value.contains('\0'),
+            "{} exports a variable that is not NAME=value, with letters, digits and `_` in NAME",
+            self.name
+        );
+        workloads::exported::set(name, value);
+        Ok(())
     }
 
     /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
@@ -108,8 +126,39 @@ pub struct Launch {
     pub private_tmp: bool,
     /// Regular expressions. A matching line in the node's output makes the run invalid.
     pub fail_on_log: Vec<String>,
-    /// Its mounts, user and life cycle, if it is a container of a Compose project.
-    pub(crate) service: Option<compose::Service>,
+    /// The nodes or groups that the first start waits for, by name. `None`: all earlier groups must be ready.
+    pub depends_on: Option<BTreeMap<String, StartCondition>>,
+    /// When the node is started again after it has exited by itself.
+    pub restart: RestartPolicy,
+    /// The exits that are no violation, if a restart follows.
+    pub may_exit: MayExit,
+    /// A command that runs on the node's machine after each start, and is repeated until it succeeds.
+    pub after_start: Vec<String>,
+    /// Names by which nodes, commands and clients find this node.
+    pub host_names: Vec<String>,
+    /// How often `restart` applies.
+    pub(crate) restarts_max: u32,
+    /// The command behind [`StartCondition::Healthy`]. `None`: the target's `ready`.
+    pub(crate) health_check: Option<Vec<String>>,
+    /// How long the process must have run before the test begins.
+    pub(crate) min_uptime: Duration,
+    /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, and no verdict.
+    pub(crate) may_be_job: bool,
+    /// Whether the node tests the others.
+    pub(crate) is_workload: bool,
+    /// Set if the node runs its image as Docker would.
+    pub(crate) container: Option<ContainerOptions>,
+}
+
+/// How a node runs its image.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ContainerOptions {
+    pub(crate) hostname: String,
+    /// The lines of its `/etc/hosts`.
+    pub(crate) hosts: String,
+    pub(crate) options: RunOptions,
+    /// Commands that run in it once, after its first start.
+    pub(crate) post_start: Vec<Vec<String>>,
 }
 
 impl Launch {
@@ -127,7 +176,17 @@ impl Launch {
             stop_timeout: None,
             private_tmp: false,
             fail_on_log: Vec::new(),
-            service: None,
+            depends_on: None,
+            restart: RestartPolicy::Never,
+            may_exit: MayExit::Any(false),
+            after_start: Vec::new(),
+            host_names: Vec::new(),
+            restarts_max: u32::MAX,
+            health_check: None,
+            min_uptime: Duration::ZERO,
+            may_be_job: false,
+            is_workload: false,
+            container: None,
             // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
             startup: Duration::from_mins(2),
         }

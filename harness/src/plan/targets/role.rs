@@ -8,7 +8,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map;
 
-use super::{Check, Description, MembershipCommands, StopSignal};
+use super::{
+    Check, Dependencies, Description, MayExit, MembershipCommands, NodeKind, RestartPolicy,
+    StopSignal,
+};
 use crate::plan::schema::values::{DurationText, NodeName};
 
 /// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
@@ -18,12 +21,34 @@ use crate::plan::schema::values::{DurationText, NodeName};
 pub struct NodeRole {
     /// The name: letters, digits, `-` and `_`.
     pub name: String,
-    /// The nodes that have this role.
+    /// The nodes that have this role. Without faults, the default is one node with the name of the role.
+    #[serde(default)]
     #[schemars(with = "Vec<NodeName>")]
     pub nodes: Vec<String>,
     /// Whether clients and final reads use these nodes. The default is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     clients: Option<bool>,
+    /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    faults: Option<bool>,
+    /// Whether these nodes must exit with code 0 before the test begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    job: Option<bool>,
+    /// The roles or nodes that these nodes wait for. The default is that all earlier roles are ready.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) depends_on: Option<Dependencies>,
+    /// When a node is started again after it has exited by itself. The default is never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restart: Option<RestartPolicy>,
+    /// Whether an exit that `restart` follows is no violation, or the exit codes for which that holds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    may_exit: Option<MayExit>,
+    /// A command that runs after each start of a node, and is repeated until it succeeds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    after_start: Vec<String>,
+    /// Names by which nodes, commands and clients find a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    host_names: Vec<String>,
     /// The value of `{{program}}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     program: Option<String>,
@@ -66,7 +91,7 @@ pub struct NodeRole {
     setup: Vec<String>,
     /// The commands that change the members of this role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    membership: Option<MembershipCommands>,
+    pub(crate) membership: Option<MembershipCommands>,
 }
 
 impl NodeRole {
@@ -88,12 +113,35 @@ impl NodeRole {
             port: target.port.or(port),
             ready: target.ready.clone(),
             leader: target.leader.clone(),
+            after_start: target.after_start.clone(),
+            membership: target.membership.clone(),
             ..role
         }
     }
 
     pub(crate) fn serves_clients(&self) -> bool {
-        self.clients.unwrap_or(true)
+        self.clients.unwrap_or(self.kind() == NodeKind::Tested)
+    }
+
+    pub(crate) fn kind(&self) -> NodeKind {
+        match (self.job, self.faults) {
+            (Some(true), _) => NodeKind::Job,
+            (_, Some(false)) => NodeKind::Support,
+            _ => NodeKind::Tested,
+        }
+    }
+
+    /// Returns a key that only roles with faults may have, if this role has it and gets none.
+    pub(crate) fn misplaced_key(&self) -> Option<&'static str> {
+        let keys = [
+            ("faults", self.faults == Some(true)),
+            ("clients", self.serves_clients()),
+            ("leader", self.leader.is_some()),
+            ("membership", self.membership.is_some()),
+        ];
+        keys.into_iter()
+            .find(|(_, is_set)| *is_set && self.kind() != NodeKind::Tested)
+            .map(|(key, _)| key)
     }
 
     /// Returns the description of this role's nodes.
@@ -124,8 +172,28 @@ impl NodeRole {
             stop_signal: self.stop_signal,
             membership: self.membership.clone(),
             stop_timeout: self.stop_timeout,
+            restart: self.restart,
+            may_exit: self.may_exit.clone(),
+            after_start: self.after_start.clone(),
+            host_names: self.host_names.clone(),
             ..Description::default()
         };
-        Description { setup, ..own.over(target.clone()) }
+        let mut base = target.clone();
+        if self.kind() != NodeKind::Tested {
+            // These keys describe the servers under test.
+            base = Description {
+                port: None,
+                ready: None,
+                leader: None,
+                metrics: None,
+                membership: None,
+                restart: None,
+                may_exit: None,
+                after_start: Vec::new(),
+                host_names: Vec::new(),
+                ..base
+            };
+        }
+        Description { setup, ..own.over(base) }
     }
 }

@@ -64,7 +64,7 @@ impl Session {
         directory: &RunDirectory,
     ) -> Result<Vec<Check>> {
         let mut cluster = Cluster::start(plan, directory).await?;
-        let clients = super::await_service(plan, &cluster).await?;
+        let clients = super::await_service(plan, &mut cluster).await?;
         let members = plan
             .suite
             .member_names()
@@ -72,7 +72,15 @@ impl Session {
             .filter_map(|it| clients.nodes.get(it).copied())
             .collect();
         let servers = self.serving(members).await?;
-        let mut checks = self.on_servers(servers).await?;
+        let mut checks = cluster.supervising(self.on_servers(servers)).await??;
+        for (name, node) in cluster.nodes() {
+            // No fault explains it, and the figures include the outage.
+            let exit = node.supervision.tolerated.iter().find(|it| it.is_during_test);
+            checks.extend(exit.map(|exit| Check {
+                verdict: Verdict::Unknown,
+                summary: format!("Node {name} {} and was restarted (`may-exit`).", exit.status),
+            }));
+        }
         checks.extend(cluster.crashes()?.iter().map(|crash| Check {
             verdict: Verdict::Invalid,
             summary: format!("Node {} exited unexpectedly: {}.", crash.node, crash.status),

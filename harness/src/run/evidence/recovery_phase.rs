@@ -37,7 +37,8 @@ impl Recovery {
     pub(in crate::run) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> Recovery {
         let run = supervisor.run;
         let members = supervisor.members().into_iter().map(|(name, _)| name);
-        let nodes: Vec<_> = members.filter(|name| supervisor.cluster.is_running(name)).collect();
+        let nodes: Vec<_> =
+            members.filter(|name| supervisor.cluster.is_running_or_restarting(name)).collect();
         let mut latest = Recovery::ServingSince(0);
         for (index, workload) in run.clients.workloads.iter().enumerate() {
             if nodes.is_empty() || !workers.runs_workload(index) {

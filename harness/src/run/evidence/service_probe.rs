@@ -287,7 +287,8 @@ impl Probes<'_, '_> {
                 Request::Function(function) => self.draw_function(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
-            let completion = self.client.send(node, &invocation).await?;
+            let completion =
+                self.supervisor.cluster.supervising(self.client.send(node, &invocation)).await??;
             if !matches!(request, Request::Repeat(_)) {
                 self.draws.report(&invocation, completion.clone());
             }

@@ -85,7 +85,8 @@ impl SlowStart<'_, '_> {
         let mut retries = self.timer.retries(self.supervisor);
         for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
             let Some(invocation) = draws.next_of(kind) else { break };
-            let completion = client.send(node, &invocation).await?;
+            let completion =
+                self.supervisor.cluster.supervising(client.send(node, &invocation)).await??;
             draws.report(&invocation, completion.clone());
             // A driver that fails has found a violation.
             let is_decided =
@@ -148,12 +149,12 @@ impl SlowStart<'_, '_> {
             let mut last_error = None;
             for (node @ (name, _), read) in nodes.iter().cartesian_product(reads) {
                 let (Completion::Fail(error) | Completion::Info(error)) =
-                    client.send(node, read).await?
+                    self.supervisor.cluster.supervising(client.send(node, read)).await??
                 else {
                     self.timer.observe_answer(client.latency);
                     return Ok(());
                 };
-                if self.supervisor.cluster.is_running(name)
+                if self.supervisor.cluster.is_running_or_restarting(name)
                     && !PERMANENT.iter().any(|it| error.starts_with(it))
                 {
                     last_error = Some(format!("{name}: {error}"));

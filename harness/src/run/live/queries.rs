@@ -23,10 +23,7 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
     let describe = || {
         let suite = &supervisor.run.plan.suite;
         let addresses = supervisor.cluster.addresses();
-        let hosts = match suite.cluster.project() {
-            Some(project) => project.hosts(None),
-            None => addresses.iter().map(|(name, it)| format!("{} {name}\n", it.ip())).join(""),
-        };
+        let hosts = supervisor.cluster.hosts_file.clone();
         let mut serving = suite.client_nodes();
         serving.retain(|it| !supervisor.cluster.is_spare(it));
         anyhow::Ok(serde_json::to_value(Attachment {
@@ -68,6 +65,8 @@ pub(super) fn status(
 fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static str> {
     if supervisor.cluster.is_running(node) {
         None
+    } else if supervisor.cluster.is_running_or_restarting(node) {
+        Some("restarting")
     } else if supervisor.cluster.is_spare(node) {
         Some("spare")
     } else if supervisor.nemesis.crashed_nodes.contains(node) {

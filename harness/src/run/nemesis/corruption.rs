@@ -19,7 +19,7 @@ impl Nemesis {
             .filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
-            let (is_restarted, outcome) = if cluster.nodes().len() > 1 {
+            let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {
                 cluster.disk(&node)?.erase()?;
                 (true, format!("{exit}; restarted with an empty directory"))
             } else if self.recorder.tally().ok == self.served_before_corruption

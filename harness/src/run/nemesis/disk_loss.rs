@@ -40,6 +40,10 @@ impl Nemesis {
         if open.any(|other| other.fault.act.moves_keys()) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
+        // Health checks can take longer than the fault lasts, which would cancel it.
+        if cluster.deployment.is_always_caught_up {
+            return None;
+        }
         let nodes = cluster.probes();
         let ask = || spawn(async move { catch_up::ask(&nodes).await });
         let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;

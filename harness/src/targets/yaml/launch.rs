@@ -8,7 +8,7 @@ use sandbox::image::ENTRYPOINT;
 use super::Definition;
 use crate::cluster::http::Endpoint;
 use crate::plan::suite::{Mistake, steps};
-use crate::plan::targets::{Check, Description, Launch};
+use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use crate::targets::Target as _;
 use crate::targets::templates::{Templates, Variables};
 
@@ -65,6 +65,11 @@ impl Templates {
         if target.stop_timeout.is_some_and(|it| it.is_zero()) {
             return Err(Mistake::at(steps!["target", "stop-timeout"], "must be greater than zero"));
         }
+        let restart = target.restart.unwrap_or_default();
+        let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
+        if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
+            return Err(Mistake::at(steps!["target", "may-exit"], "needs a `restart` policy"));
+        }
         let mut command = self.command("start", &target.start)?;
         if command.is_empty() {
             command.push(ENTRYPOINT.to_owned());
@@ -84,6 +89,10 @@ impl Templates {
             stop_timeout: target.stop_timeout,
             private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),
             fail_on_log: target.fail_on_log.clone(),
+            restart,
+            may_exit,
+            after_start: self.command("after-start", &target.after_start)?,
+            host_names: self.command("host-names", &target.host_names)?,
             ..Launch::new(command)
         })
     }

@@ -25,8 +25,9 @@ use crate::plan::Plan;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{Mistake, Suite, steps};
+use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{Check, Description};
+use crate::plan::targets::{Check, Description, NodeKind};
 
 /// A description that is part of schism.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -89,7 +90,7 @@ impl Definition {
             );
         }
         if !description.promote.is_empty() {
-            if own.membership.is_some() {
+            if own.membership.is_some() || own.roles.iter().any(|it| it.membership.is_some()) {
                 return refuse(
                     "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
                 );
@@ -106,8 +107,14 @@ impl Definition {
             return Err(Mistake::at(steps!["cluster", "target", "client"], message));
         }
         operations::validate(&description.operations)?;
+        for role in &mut description.roles {
+            if role.nodes.is_empty() && role.kind() != NodeKind::Tested {
+                role.nodes.push(role.name.clone());
+            }
+        }
         let by_role = description.roles.iter().map(|it| it.over(&description)).collect_vec();
-        let name = name.or(by_role.first().and_then(server_name));
+        let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
+        let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
         Ok(Definition { name, client, base, description, by_role })
     }
@@ -132,7 +139,9 @@ impl Definition {
 
     async fn check_ready(&self, node: &NodeContext) -> Result<()> {
         let failed = || format!("failed to connect to {}", node.address);
-        match &self.description_of(&node.name).ready {
+        let description = self.description_of(&node.name);
+        match &description.ready {
+            None if !node.group().receives_faults() && description.port.is_none() => Ok(()),
             None if !node.group().serves_clients => {
                 TcpStream::connect(node.address).await.map(drop).with_context(failed)
             }
@@ -154,6 +163,7 @@ impl Target for Definition {
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
         let mut launch = self.render_launch(node.into(), None)?;
         launch.files = self.client_files(plan).chain(launch.files).collect();
+        launch.depends_on = self.dependencies_of(&node.name);
         Ok(Launch { install: self.base.map(|it| it.install.to_owned()), ..launch })
     }
 
@@ -167,6 +177,14 @@ impl Target for Definition {
 
     fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
         self.node_groups(nodes)
+    }
+
+    fn deployment(&self) -> Deployment {
+        Deployment {
+            job_hint: "If it is meant to exit, give it a role with `job: true`",
+            is_always_caught_up: true,
+            ..Deployment::default()
+        }
     }
 
     fn actions(&self) -> BTreeMap<String, Vec<String>> {

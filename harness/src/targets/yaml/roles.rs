@@ -2,7 +2,9 @@
 
 use super::Definition;
 use crate::plan::suite::{Mistake, steps};
-use crate::plan::targets::{DEFAULT_PORT, Description, NodeGroup, NodeRole};
+use crate::plan::targets::{
+    DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, resolve_dependencies,
+};
 
 impl Definition {
     /// Returns a group for each role, or else one of all `nodes`.
@@ -12,6 +14,7 @@ impl Definition {
             NodeGroup {
                 name: role.map(|it| it.name.clone()).unwrap_or_default(),
                 nodes: role.map_or(nodes, |it| &it.nodes).to_vec(),
+                kind: role.map_or(NodeKind::Tested, NodeRole::kind),
                 port: Some(description.port.unwrap_or(DEFAULT_PORT)),
                 serves_clients: role.is_none_or(NodeRole::serves_clients),
                 changes_members: description.membership.is_some(),
@@ -64,11 +67,27 @@ impl Definition {
                 "needs `start`, because the target has none",
             ));
         }
-        if !self.by_role.is_empty() && !self.description.promote.is_empty() {
-            let message =
-                "cannot be combined with `promote`, because a failover restarts all nodes";
+        let roles = &self.description.roles;
+        for (index, role) in roles.iter().enumerate() {
+            if let Some(key) = role.misplaced_key() {
+                let at = steps!["target", "roles", index, key];
+                return Err(Mistake::at(at, "cannot be combined with `job` or `faults: false`"));
+            }
+        }
+        if !self.description.promote.is_empty()
+            && roles.iter().filter(|it| it.serves_clients()).count() > 1
+        {
+            let message = "cannot be combined with `promote` if several serve clients, because those nodes share one primary";
             return Err(Mistake::at(steps!["target", "roles"], message));
         }
+        if roles.iter().any(|it| it.depends_on.is_some()) {
+            resolve_dependencies(&self.node_groups(&[]), &|node| self.dependencies_of(node))
+                .map_err(|message| Mistake::at(steps!["target", "roles"], message))?;
+        }
         Ok(())
+    }
+
+    pub(super) fn dependencies_of(&self, node: &str) -> Option<Dependencies> {
+        self.description.roles[self.role_index(node)?].depends_on.clone()
     }
 }

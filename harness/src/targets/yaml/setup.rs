@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use checker::Function;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use workloads::BrokenClient;
@@ -22,6 +22,24 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The default timeout for creating a stream. NATS places a replica on a server only after a status
 /// broadcast from it. If one is lost while routes connect, the next can take 10 s, or 30 s in older releases.
 const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
+
+/// Begins a line of output by which `setup` exports a variable.
+const EXPORT_PREFIX: &str = "schism-export ";
+
+async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration) -> Result<()> {
+    let output = node.machine.run(command, limit).await.map_err(|error| {
+        // The error quotes the output.
+        let message = format!("{error:#}");
+        let lines: Vec<_> =
+            message.lines().filter_map(|it| it.split(EXPORT_PREFIX).next()).collect();
+        anyhow!(lines.join("\n"))
+    })?;
+    for variable in output.lines().filter_map(|it| it.strip_prefix(EXPORT_PREFIX)) {
+        let (name, value) = variable.split_once('=').unwrap_or_default();
+        node.export(name, value)?;
+    }
+    Ok(())
+}
 
 impl Definition {
     /// Runs the `setup` of the role that `nodes` have, if they have one.
@@ -52,7 +70,7 @@ impl Definition {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
         }
         let (limit, start) = (suite.timeouts.setup(), Instant::now());
-        let run = || node.run(&command, limit);
+        let run = || run_and_export(node, &command, limit);
         let first_result = run().await;
         while first_result.is_err() && may_be_early && start.elapsed() < limit {
             sleep(RETRY_PAUSE).await;

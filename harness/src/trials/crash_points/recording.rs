@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use checker::History;
 use checker::notes::{Limits, RunNote as _};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
@@ -12,7 +12,7 @@ use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use tokio::time::{Instant, sleep};
 
-use super::server::{NODE, Server, write_events};
+use super::server::{Server, write_events};
 use crate::plan::fault::FaultSpec;
 use crate::run::clock::Clock;
 use crate::run::evidence::crash_state::{checks_durability, first_acknowledgement};
@@ -22,7 +22,11 @@ use crate::targets::templates::Templates;
 
 impl Server {
     pub(super) fn mounted(&mut self) -> Result<&MountedDisk> {
-        self.cluster.local_instance(NODE)?.data.mounted().context("the disk is not recorded")
+        self.cluster
+            .local_instance(&self.session.node)?
+            .data
+            .mounted()
+            .context("the disk is not recorded")
     }
 
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
@@ -37,6 +41,10 @@ impl Server {
             ..Recorded::default()
         };
         self.cluster.launch().await?;
+        ensure!(
+            workloads::exported::environment().is_empty(),
+            "a crash state cannot hold the variables that `setup` exports; use --live"
+        );
         self.cluster.ready().await?;
         if self.plan.suite.cluster.settle == Some(true) {
             self.mounted()?.settle()?;
@@ -50,7 +58,7 @@ impl Server {
         if !has_fault {
             self.record_crash()?;
         }
-        self.cluster.disk(NODE)?.survey_files()?;
+        self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;
         (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
         facts.after_restart = self.verify(&Steps::All).await?;
@@ -59,7 +67,7 @@ impl Server {
         self.require_update(setup, &mut facts)?;
         self.require_data_on_disk(&mut facts)?;
         self.session.disconnect();
-        self.cluster.node(NODE)?.terminate().await?;
+        self.cluster.node(&self.session.node)?.terminate().await?;
         facts.last = facts.finish(self.mounted()?)?;
         write_events(&acknowledged, &self.session.events)?;
         Ok(facts)
@@ -74,7 +82,7 @@ impl Server {
             invoked + ok + fail + info + added.load(SeqCst)
         };
         self.session.resume(&[]);
-        let instance = self.cluster.local_instance(NODE)?;
+        let instance = self.cluster.local_instance(&self.session.node)?;
         instance.seed_new_disk()?;
         instance.data.record(options, Box::new(position))?;
         Ok(recorder)
@@ -90,7 +98,7 @@ impl Server {
         let start = Instant::now();
         while recorder.tally().ok == 0
             && start.elapsed() < plan.suite.timeouts.startup()
-            && self.cluster.is_running(NODE)
+            && self.cluster.is_running(&self.session.node)
         {
             sleep(Duration::from_millis(10)).await;
         }
@@ -98,7 +106,7 @@ impl Server {
         if spec.run.is_empty() {
             sleep(spec.lasting).await;
         } else {
-            let node = Arc::clone(&self.cluster.node(NODE)?.probe.node);
+            let node = Arc::clone(&self.cluster.node(&self.session.node)?.probe.node);
             let command = Templates::of(&node).command("run", &spec.run)?;
             facts.first = self.mounted()?.mark()?;
             facts.ready = facts.first;
@@ -134,7 +142,7 @@ impl Server {
 
     /// Makes the test unknown if the server keeps data outside the recorded disk.
     fn require_data_on_disk(&mut self, facts: &mut Recorded) -> Result<()> {
-        let location = self.cluster.disk(NODE)?.locate_data()?;
+        let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
             facts.unknown.get_or_insert(format!(
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"

@@ -22,7 +22,6 @@ use crate::plan::suite::Suite;
 use crate::run::clients::Clients;
 use crate::run::judge::read_history;
 
-pub(super) const NODE: &str = "n1";
 /// Marks the summary of a crash state, in all releases.
 pub(crate) const NETWORK_MODE: &str = "a recorded crash state";
 
@@ -35,7 +34,7 @@ pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
     let reasons = [
         (suite.cluster.nodes > 1, "it has several nodes"),
         (!suite.cluster.hosts.is_empty(), "it runs on a host"),
-        (suite.cluster.project().is_some(), "it runs a Compose file"),
+        (!suite.support_names().is_empty(), "it has jobs or nodes without faults"),
         (!suite.expects_recovery(), "it expects no recovery"),
         (!has_final_reads, "the data of its workloads cannot be read back"),
     ];
@@ -106,8 +105,8 @@ impl Subject for ServerSubject {
         write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
         write_events(&run.history(), history.events())?;
         crate::trials::write_yaml(&**plan, &run.plan())?;
-        fs::create_dir_all(run.node(NODE))?;
-        fs::copy(self.server.log(), run.node(NODE).join(LOG))?;
+        fs::create_dir_all(run.node(&session.node))?;
+        fs::copy(self.server.log(), run.node(&session.node).join(LOG))?;
         let info = RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
@@ -124,7 +123,7 @@ impl Subject for ServerSubject {
 
 impl Server {
     pub(super) fn log(&self) -> PathBuf {
-        self.directory.node(NODE).join(LOG)
+        self.directory.node(&self.session.node).join(LOG)
     }
 
     async fn check(&mut self, check: &Check) -> Result<Outcome> {
@@ -135,7 +134,7 @@ impl Server {
         }
         (self.position, self.timeout) = (events.len().min(check.position as usize), check.timeout);
         self.session.resume(&events[..self.position]);
-        let instance = self.cluster.local_instance(NODE)?;
+        let instance = self.cluster.local_instance(&self.session.node)?;
         instance.reset(&self.directory.path().join(STATE))?;
         if let Steps::RecordRecovery(options) = &check.steps {
             instance.data.record(options.clone(), Box::new(|| 0))?;

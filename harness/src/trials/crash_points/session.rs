@@ -12,7 +12,6 @@ use checker::notes::{Phase, RunNote};
 use checker::{Event, Function, History, Kind, Process};
 use workloads::{BrokenClient, Client, Completion, Connector, Generator, Invocation, Workload};
 
-use super::server::NODE;
 use crate::plan::Plan;
 use crate::run::clients::Clients;
 use crate::run::worker::{complete, invoked};
@@ -29,6 +28,8 @@ pub(super) struct Load {
 }
 
 pub(super) struct Session {
+    /// The name of the only node.
+    pub(super) node: String,
     pub(super) loads: Vec<Load>,
     pub(super) clients: Clients,
     /// Only those of clients.
@@ -54,6 +55,7 @@ impl Session {
             client: None,
         };
         Session {
+            node: plan.suite.node_names().remove(0),
             loads: clients.workloads.iter().enumerate().map(load).collect(),
             events: Vec::new(),
             added: Arc::default(),
@@ -144,12 +146,12 @@ impl Session {
         let count = self.events.len() + 1;
         let process = worker
             .map_or(FIRST_OWN_PROCESS as usize + count, |it| count * self.plan.clients.len() + it);
-        let mut event = invoked(process as u32, NODE, invocation);
+        let mut event = invoked(process as u32, &self.node, invocation);
         self.add(event.clone());
         let Load { client, connector, .. } = &mut self.loads[load];
         let connected = match client.take() {
             Some(client) => Ok(client),
-            None => connector.connect(self.clients.nodes[NODE], self.timeout).await,
+            None => connector.connect(self.clients.nodes[&self.node], self.timeout).await,
         };
         let completion = match connected {
             Ok(mut connected) => {

@@ -13,7 +13,7 @@ use itertools::Itertools as _;
 use results::printable::one_line;
 use workloads::{Completion, Invocation, OperationKind};
 
-use super::server::{NODE, Server, write_events};
+use super::server::{Server, write_events};
 use super::symptom::{self, ALSO, SUMMARY_CHARS};
 use crate::run::drain::Drain;
 use crate::run::final_reads::reads_of;
@@ -147,16 +147,20 @@ impl Server {
 
     pub(super) async fn kill(&mut self) -> Result<()> {
         self.session.disconnect();
-        self.cluster.kill(&[NODE.to_owned()]).await?;
+        self.cluster.kill(std::slice::from_ref(&self.session.node)).await?;
         self.cluster.crashes().map(drop)
     }
 
     async fn start(&mut self) -> Result<()> {
-        let Some(why) = self.cluster.start_and_wait(NODE, self.timeout).await? else {
+        let Some(why) = self.cluster.start_and_wait(&self.session.node, self.timeout).await? else {
             return Ok(());
         };
         let why = format!("the server did not start: {why}");
-        bail!(if self.cluster.is_running(NODE) { Stop::TimedOut(why) } else { Stop::Failed(why) })
+        bail!(if self.cluster.is_running(&self.session.node) {
+            Stop::TimedOut(why)
+        } else {
+            Stop::Failed(why)
+        })
     }
 
     /// Records an exit of the server during the workload.

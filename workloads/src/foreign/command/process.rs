@@ -31,6 +31,7 @@ impl Process {
     pub(super) fn start(words: &[String]) -> Result<Process, String> {
         let (program, arguments) = words.split_first().ok_or("names no program")?;
         let mut command = Command::new(program);
+        command.envs(crate::exported::environment());
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
         let failed = |error| format!("cannot be started: {error}");
         let (messages, stderr) = Forwarder::start().map_err(failed)?;

@@ -80,9 +80,10 @@ impl Supervisor {
             }),
             NodeCall::Request(request) => instance.and_then(|it| it.answer(request)),
             NodeCall::Order(order) => async { instance?.carry_out(order).await }.await,
-            NodeCall::Run { words, patience } => {
-                return self
-                    .reply_later(number, async move { command::run(&words, patience).await });
+            NodeCall::Run { environment, words, patience } => {
+                return self.reply_later(number, async move {
+                    command::run_with(&words, &environment, patience).await
+                });
             }
             NodeCall::WatchDisk => {
                 self.disk = Some(SyncWatch::start(&self.home));

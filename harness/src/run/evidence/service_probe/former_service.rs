@@ -28,7 +28,10 @@ impl Probes<'_, '_> {
             // The first read is a trial, because a follower's refusal must not look like an outage.
             self.set_recording(false);
             for read in reads.iter().take(1).chain(reads) {
-                if !matches!(self.client.send(node, read).await?, Completion::Ok(..)) {
+                if !matches!(
+                    self.supervisor.cluster.supervising(self.client.send(node, read)).await??,
+                    Completion::Ok(..)
+                ) {
                     break;
                 }
                 self.set_recording(true);
@@ -139,7 +142,8 @@ impl Probes<'_, '_> {
             if is_call_of(&next, function) {
                 return Ok(Some(next));
             }
-            let completion = self.client.send(node, &next).await?;
+            let completion =
+                self.supervisor.cluster.supervising(self.client.send(node, &next)).await??;
             self.draws.report(&next, completion.clone());
             if !matches!(completion, Completion::Ok(..)) {
                 break;

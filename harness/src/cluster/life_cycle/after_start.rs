@@ -1,0 +1,70 @@
+//! Repeats a node's `after-start` command in the background until it succeeds.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use tokio::time::sleep;
+
+use crate::cluster::tasks::JoinSet;
+use crate::plan::targets::NodeContext;
+
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// The progress of the command, which all probes of a node share.
+#[derive(Clone, Default)]
+pub(in crate::cluster) struct AfterStart(Arc<Mutex<Progress>>);
+
+#[derive(Default)]
+struct Progress {
+    /// Counts the starts, so that a late result for an earlier process is ignored.
+    generation: u64,
+    failures: u32,
+    /// Why the command has not succeeded for the current process.
+    error: Option<String>,
+}
+
+impl AfterStart {
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins to run `command`, unless it is empty. Dropping the result kills it.
+    pub(super) fn begin(&self, node: Arc<NodeContext>, command: Vec<String>) -> JoinSet<()> {
+        let mut task = JoinSet::default();
+        if command.is_empty() {
+            return task;
+        }
+        let generation = self.progress().generation + 1;
+        *self.progress() =
+            Progress { generation, failures: 0, error: Some("it still runs".to_owned()) };
+        let shared = self.clone();
+        task.spawn(async move {
+            while !shared.finish(generation, node.run(&command, node.timeouts.setup()).await) {
+                sleep(RETRY_PAUSE).await;
+            }
+        });
+        task
+    }
+
+    /// Stores the result of an attempt, and returns whether it was the last.
+    fn finish(&self, generation: u64, result: Result<()>) -> bool {
+        let mut progress = self.progress();
+        if progress.generation != generation {
+            return true;
+        }
+        progress.failures += u32::from(result.is_err());
+        progress.error = result.err().map(|error| secrets::mask(&format!("{error:#}")));
+        progress.error.is_none()
+    }
+
+    pub(super) fn failures(&self) -> u32 {
+        self.progress().failures
+    }
+
+    /// Returns an error until the command has succeeded.
+    pub(in crate::cluster) fn check(&self) -> Result<()> {
+        let Some(error) = self.progress().error.clone() else { return Ok(()) };
+        bail!("`after-start` has not succeeded: {error}")
+    }
+}

@@ -1,0 +1,303 @@
+//! The first start of a cluster. Each node starts as soon as its dependencies allow, so a health check may need a
+//! quorum.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use sandbox::isolation::exec::process_directory;
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::instance::LOG;
+use crate::cluster::machine::Machine;
+use crate::cluster::node::Node;
+use crate::cluster::{Cluster, GREETING_TIMEOUT};
+use crate::plan::targets::{Dependencies, NodeKind, StartCondition, resolve_dependencies};
+
+const PAUSE_MIN: Duration = Duration::from_millis(5);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+
+/// How far the first start of a node has got. An exit sets it back to `Started`.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Stage {
+    Waiting,
+    Started,
+    Healthy,
+    /// It has passed the target's check, when its `after-start` had failed so many times.
+    Answering(u32),
+    Ready,
+}
+
+struct Launcher<'c> {
+    cluster: &'c mut Cluster,
+    dependencies: BTreeMap<String, Dependencies>,
+    /// The stages of all nodes except the spares.
+    stages: BTreeMap<String, Stage>,
+    /// The nodes whose group has been set up.
+    set_up: BTreeSet<String>,
+    timeout: Duration,
+    /// Moves with each first start and each setup, but not with restarts.
+    deadline: Instant,
+}
+
+impl Cluster {
+    /// Starts all nodes except the spares for the first time, and sets them up.
+    pub(crate) async fn launch(&mut self) -> Result<()> {
+        let plan = Arc::clone(&self.plan);
+        let members = plan.suite.member_names();
+        let contexts = self.contexts(&members);
+        let mut launcher = Launcher::new(self)?;
+        launcher.await_nodes(false).await?;
+        let target = plan.suite.cluster.database();
+        let setup = launcher.cluster.supervising(target.setup(&plan.suite, &contexts)).await?;
+        setup.context("`setup` failed to form a cluster")?;
+        launcher.await_nodes(true).await?;
+        for node in self.nodes.values_mut() {
+            node.supervision.has_test_begun = true;
+        }
+        members.iter().try_for_each(|name| self.disk(name)?.mark_ready())
+    }
+
+    /// Starts a stopped node. Returns why it has not answered within `timeout`, by default the suite's.
+    pub(crate) async fn start_and_wait(
+        &mut self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> Result<Option<String>> {
+        let timeout = timeout.or(self.timeouts.startup);
+        let node = self.node(name)?;
+        let timeout = timeout.unwrap_or(node.launch.startup);
+        node.supervision.has_test_begun = true;
+        node.start().await?;
+        let deadline = Instant::now() + timeout;
+        loop {
+            if let Some(why) = node.failed_start()? {
+                return Ok(Some(why));
+            }
+            node.supervise().await?;
+            let began = Instant::now();
+            let Err(error) = node.probe.answers(GREETING_TIMEOUT).await else { return Ok(None) };
+            if Instant::now() > deadline {
+                return Ok(Some(node.describe_timeout(timeout, &error)));
+            }
+            pause_after(began).await;
+        }
+    }
+}
+
+/// An expensive check must leave CPU time for the servers.
+async fn pause_after(check_began: Instant) {
+    sleep(check_began.elapsed().clamp(PAUSE_MIN, PAUSE_MAX)).await;
+}
+
+impl<'c> Launcher<'c> {
+    fn new(cluster: &'c mut Cluster) -> Result<Launcher<'c>> {
+        let declared = |name: &str| cluster.nodes[name].launch.depends_on.clone();
+        let dependencies =
+            resolve_dependencies(&cluster.all_groups, &declared).map_err(anyhow::Error::msg)?;
+        let mut stages = BTreeMap::new();
+        for name in dependencies.keys() {
+            if cluster.is_spare(name) {
+                continue;
+            }
+            stages.insert(name.clone(), Stage::Waiting);
+            // A job may change the volumes of a node before that starts.
+            if let Ok(instance) = cluster.local_instance(name) {
+                instance.seed_new_disk()?;
+            }
+        }
+        let longest = cluster.nodes.values().map(|it| it.launch.startup).max();
+        let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
+        Ok(Launcher {
+            cluster,
+            dependencies,
+            stages,
+            set_up: BTreeSet::new(),
+            timeout,
+            deadline: Instant::now(),
+        })
+    }
+
+    /// Returns when the jobs have completed, the other nodes are ready, and all groups are set up.
+    async fn await_nodes(&mut self, is_after_setup: bool) -> Result<()> {
+        self.deadline = Instant::now() + self.timeout;
+        loop {
+            self.start_unblocked().await?;
+            let began = Instant::now();
+            self.check_nodes(is_after_setup).await?;
+            if self.set_up_next_group().await? {
+                continue;
+            }
+            if self.stages.values().all(|it| *it == Stage::Ready) && self.has_reported_setup()? {
+                return Ok(());
+            }
+            pause_after(began).await;
+        }
+    }
+
+    async fn start_unblocked(&mut self) -> Result<()> {
+        for name in Arc::clone(&self.cluster.all_groups).iter().flat_map(|it| &it.nodes) {
+            if self.stages.get(name) == Some(&Stage::Waiting)
+                && self.dependencies[name].iter().all(|(other, it)| self.meets(other, *it))
+            {
+                let node = self.cluster.node(name)?;
+                node.start().await?;
+                node.run_post_start()
+                    .await
+                    .with_context(|| format!("`post_start` of {name} failed"))?;
+                self.stages.insert(name.clone(), Stage::Started);
+                self.deadline = Instant::now() + self.timeout;
+            }
+        }
+        Ok(())
+    }
+
+    fn meets(&self, name: &str, condition: StartCondition) -> bool {
+        self.stages.get(name).is_none_or(|stage| match condition {
+            StartCondition::Started => *stage >= Stage::Started,
+            StartCondition::Healthy => *stage >= Stage::Healthy,
+            StartCondition::Ready | StartCondition::Completed => {
+                *stage == Stage::Ready && self.set_up.contains(name)
+            }
+        })
+    }
+
+    /// Advances the nodes that were started. Fails if one has exited for good, or is late.
+    async fn check_nodes(&mut self, is_after_setup: bool) -> Result<()> {
+        let is_late = Instant::now() > self.deadline;
+        for (name, stage) in self.stages.iter_mut().filter(|(_, it)| **it != Stage::Waiting) {
+            let node = self.cluster.node(name)?;
+            // From the setup on, a crash is left for the verdict.
+            if is_after_setup && node.has_crashed()? {
+                *stage = Stage::Ready;
+                continue;
+            }
+            let mut failure = node.failed_start()?;
+            if failure.is_none() {
+                node.supervise().await?;
+                let error = node.advance(stage, is_after_setup).await.err();
+                failure =
+                    error.filter(|_| is_late).map(|it| node.describe_timeout(self.timeout, &it));
+            }
+            if let Some(why) = failure {
+                bail!(
+                    "node {name} did not start: {why} (see {})",
+                    node.directory.join(LOG).display()
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets up a group whose nodes have become ready. Returns whether there was one.
+    async fn set_up_next_group(&mut self) -> Result<bool> {
+        for group in Arc::clone(&self.cluster.all_groups).iter() {
+            let mut names = group.nodes.clone();
+            names.retain(|it| self.stages.contains_key(it) && !self.set_up.contains(it));
+            if names.is_empty() || names.iter().any(|it| self.stages[it] != Stage::Ready) {
+                continue;
+            }
+            let plan = Arc::clone(&self.cluster.plan);
+            let target = plan.suite.cluster.database();
+            let contexts = self.cluster.contexts(&names);
+            self.cluster.supervising(target.setup_group(&plan.suite, &contexts)).await??;
+            self.set_up.extend(names);
+            self.deadline = Instant::now() + self.timeout;
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    /// Whether a node has reported `setup_complete`, or none has to.
+    fn has_reported_setup(&mut self) -> Result<bool> {
+        let Some(hint) = self.cluster.deployment.await_setup_hint else { return Ok(true) };
+        let has_reported = self
+            .stages
+            .keys()
+            .any(|name| self.cluster.local_instance(name).is_ok_and(|it| it.has_completed_setup()));
+        ensure!(
+            has_reported || Instant::now() < self.deadline,
+            "after {:?} (`timeouts.startup`), no container has reported `setup_complete`. If none ever does, {hint}",
+            self.timeout
+        );
+        Ok(has_reported)
+    }
+}
+
+impl Node {
+    async fn run_post_start(&mut self) -> Result<()> {
+        let node = Arc::clone(&self.probe.node);
+        for command in self.launch.container.clone().map(|it| it.post_start).unwrap_or_default() {
+            while process_directory(&node.home).is_err() && self.is_running() {
+                sleep(PAUSE_MIN).await;
+            }
+            node.run(&node.in_image(&command), node.timeouts.command()).await?;
+        }
+        Ok(())
+    }
+
+    /// Moves `stage` on as far as the node has got. The error says why it is not ready.
+    async fn advance(&mut self, stage: &mut Stage, is_after_setup: bool) -> Result<()> {
+        if self.supervision.has_completed {
+            *stage = Stage::Ready;
+            return Ok(());
+        }
+        if std::mem::take(&mut self.supervision.has_new_process) || !self.is_started {
+            *stage = Stage::Started;
+        }
+        let uptime = self.uptime().context("it keeps exiting")?;
+        let node = Arc::clone(&self.probe.node);
+        if let (Stage::Started, Some(check)) = (*stage, &self.launch.health_check) {
+            node.run(check, node.timeouts.command()).await.context("its health check fails")?;
+            *stage = Stage::Healthy;
+        }
+        ensure!(node.group().kind != NodeKind::Job, "it is a job, and has not completed");
+        if *stage <= Stage::Healthy {
+            ensure!(uptime >= self.launch.min_uptime, "it keeps exiting");
+            self.probe.passes_ready_check(GREETING_TIMEOUT).await?;
+            *stage = Stage::Answering(self.probe.after_start.failures());
+        }
+        // A command that fails on an answering node may need what the setup exports.
+        let may_need_setup = match *stage {
+            Stage::Answering(before) => self.probe.after_start.failures() >= before + 2,
+            _ => true,
+        };
+        if is_after_setup {
+            *stage = Stage::Answering(0);
+        }
+        if is_after_setup || !may_need_setup {
+            self.probe.after_start.check()?;
+        }
+        *stage = Stage::Ready;
+        Ok(())
+    }
+
+    fn has_crashed(&mut self) -> Result<bool> {
+        self.handle_exit()?;
+        Ok(!self.supervision.crashes.is_empty())
+    }
+
+    /// Describes an exit that is not tolerated, if there was one.
+    fn failed_start(&mut self) -> Result<Option<String>> {
+        self.handle_exit()?;
+        let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };
+        let mut why = format!("it {}; end of its log: {}", exit.status, exit.end_of_log);
+        let hint = self.probe.target.deployment().job_hint;
+        if exit.status.code == Some(0) && !exit.is_during_test && !hint.is_empty() {
+            why.extend([". ", hint]);
+        }
+        Ok(Some(why))
+    }
+
+    fn describe_timeout(&self, timeout: Duration, error: &anyhow::Error) -> String {
+        let hint = match self.runner.machine() {
+            Machine::Local => String::new(),
+            Machine::Host(_) => format!(" (this machine must reach {} directly)", self.client),
+        };
+        let log = self.end_of_log();
+        format!(
+            "not ready within {timeout:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
+        )
+    }
+}

@@ -1,0 +1,214 @@
+//! Decides what the exit of a node means, and applies its restart policy.
+//!
+//! A fault that ends a node holds it: the policy rests until the fault starts the node again. That includes a node
+//! between two restarts, and one whose exit a fault excuses, such as after a disk error.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use futures_util::future::BoxFuture;
+use sandbox::process::ExitEvidence;
+use tokio::time::{Instant, timeout};
+
+use crate::cluster::node::{Excuse, Node};
+use crate::cluster::tasks::JoinSet;
+use crate::cluster::{Cluster, Crash};
+use crate::plan::targets::{NodeKind, RestartPolicy};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// As in Docker, the delay doubles with each restart, and begins anew after [`BACKOFF_RESET`] of uptime.
+const FIRST_RESTART_DELAY: Duration = Duration::from_millis(100);
+const RESTART_DELAY_MAX: Duration = Duration::from_millis(3200);
+const BACKOFF_RESET: Duration = Duration::from_secs(10);
+
+/// The starts and exits of one node.
+#[derive(Default)]
+pub(crate) struct Supervision {
+    pub(in crate::cluster) first_started_at: Option<Instant>,
+    started_at: Option<Instant>,
+    /// Whether the launch has yet to notice the last start.
+    pub(super) has_new_process: bool,
+    /// Before the test, any exit that a restart follows is tolerated.
+    pub(super) has_test_begun: bool,
+    /// Whether it gets no faults, and has exited with code 0.
+    pub(crate) has_completed: bool,
+    backoff: Option<Backoff>,
+    delay: Duration,
+    restarts: u32,
+    /// The crashes that have yet to be reported.
+    pub(super) crashes: Vec<Exit>,
+    /// The exits that a restart has followed, and that were no violation.
+    pub(crate) tolerated: Vec<Exit>,
+    after_start: JoinSet<()>,
+}
+
+/// The time between an exit and its restart.
+struct Backoff {
+    exit: ExitEvidence,
+    until: Instant,
+}
+
+/// An exit that no fault has caused.
+pub(crate) struct Exit {
+    pub(crate) status: ExitEvidence,
+    pub(crate) end_of_log: String,
+    pub(crate) time: Instant,
+    pub(crate) uptime: Duration,
+    pub(crate) is_during_test: bool,
+}
+
+impl Cluster {
+    /// Applies the restart policies once.
+    pub(crate) async fn supervise(&mut self) -> Result<()> {
+        for node in self.nodes.values_mut() {
+            node.supervise().await?;
+        }
+        Ok(())
+    }
+
+    /// Awaits `work`, and applies the restart policies meanwhile.
+    pub(crate) async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+        let mut work = Box::pin(work);
+        loop {
+            // A start must not be cancelled, so the two take turns.
+            let turn: BoxFuture<'_, _> = Box::pin(self.supervise());
+            turn.await?;
+            if let Ok(output) = timeout(POLL_INTERVAL, &mut work).await {
+                return Ok(output);
+            }
+        }
+    }
+
+    /// Returns whether a node runs, or will be restarted by its policy.
+    pub(crate) fn is_running_or_restarting(&mut self, name: &str) -> bool {
+        self.node(name).is_ok_and(|node| {
+            node.is_running()
+                || node.is_started && node.has_policy()
+                || node.supervision.backoff.is_some()
+        })
+    }
+
+    /// Returns nodes that ended by themselves and without a fault that explains it. Each is
+    /// returned once.
+    pub fn crashes(&mut self) -> Result<Vec<Crash>> {
+        let mut crashes = Vec::new();
+        for (name, node) in &mut self.nodes {
+            node.handle_exit()?;
+            for Exit { status, end_of_log, .. } in node.supervision.crashes.drain(..) {
+                // This file is only for people who read the logs. What counts is recorded in the history.
+                let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
+                crashes.push(Crash { node: name.clone(), status: status.to_string(), end_of_log });
+            }
+        }
+        Ok(crashes)
+    }
+}
+
+impl Node {
+    fn has_policy(&self) -> bool {
+        self.launch.restart != RestartPolicy::Never
+    }
+
+    /// Returns for how long the current process has run. `None`: there is none.
+    pub(crate) fn uptime(&self) -> Option<Duration> {
+        self.supervision.started_at.filter(|_| self.is_started).map(|it| it.elapsed())
+    }
+
+    /// Begins to supervise a new process, which ends a hold.
+    pub(in crate::cluster) fn release(&mut self) {
+        self.supervision.backoff = None;
+        self.supervision.started_at = Some(Instant::now());
+        self.supervision.first_started_at.get_or_insert_with(Instant::now);
+        self.supervision.has_new_process = true;
+        let node = Arc::clone(&self.probe.node);
+        self.supervision.after_start =
+            self.probe.after_start.begin(node, self.launch.after_start.clone());
+    }
+
+    /// Suspends the restart policy of a node that does not run. If a restart was due, returns the exit before it, and
+    /// the caller must start the node.
+    pub(in crate::cluster) fn hold(&mut self) -> Result<Option<ExitEvidence>> {
+        self.supervision.after_start = JoinSet::default();
+        if self.has_policy() {
+            self.handle_exit()?;
+        }
+        Ok(self.supervision.backoff.take().map(|it| it.exit))
+    }
+
+    /// Starts a node that is between two restarts at once, for a fault that needs its process.
+    pub(in crate::cluster) async fn skip_backoff(&mut self) -> Result<()> {
+        if !self.is_running() && self.hold()?.is_some() {
+            self.start().await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn supervise(&mut self) -> Result<()> {
+        if self.has_policy() {
+            self.handle_exit()?;
+        }
+        if self.supervision.backoff.as_ref().is_some_and(|it| it.until <= Instant::now()) {
+            self.start().await?;
+        }
+        Ok(())
+    }
+
+    /// Classifies the exit of the process, if it has exited, and schedules its restart.
+    pub(super) fn handle_exit(&mut self) -> Result<()> {
+        self.update_state()?;
+        let Some(status) = self.ended()? else { return Ok(()) };
+        self.supervision.after_start = JoinSet::default();
+        let uptime = self.uptime().unwrap_or_default();
+        let excuse = self.excuse(status)?;
+        // The fault that has ordered an exit has yet to read its status.
+        self.is_started = excuse == Some(Excuse::ReachedPoint);
+        if excuse.is_some() {
+            return Ok(());
+        }
+        let is_restarting = self.schedule_restart(status, uptime);
+        if status.code == Some(0) && !self.receives_faults() {
+            self.supervision.has_completed = true;
+            return Ok(());
+        }
+        ensure!(
+            status.code != Some(0) || !self.launch.may_be_job,
+            "{} {status}. {}",
+            self.probe.node.name,
+            self.probe.target.deployment().job_hint
+        );
+        let is_during_test = self.supervision.has_test_begun;
+        let exit = Exit {
+            status,
+            end_of_log: self.end_of_log(),
+            time: Instant::now(),
+            uptime,
+            is_during_test,
+        };
+        let is_allowed = status.code.is_some_and(|code| self.launch.may_exit.allows(code));
+        if is_restarting && (is_allowed || !is_during_test) {
+            self.supervision.tolerated.push(exit);
+        } else {
+            self.supervision.crashes.push(exit);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the policy restarts the node after `exit`.
+    fn schedule_restart(&mut self, exit: ExitEvidence, uptime: Duration) -> bool {
+        let applies = match self.launch.restart {
+            RestartPolicy::Never => false,
+            RestartPolicy::Always if self.probe.node.group().kind != NodeKind::Job => true,
+            _ => exit.code != Some(0),
+        };
+        let state = &mut self.supervision;
+        if !applies || state.restarts >= self.launch.restarts_max {
+            return false;
+        }
+        let doubled = if uptime < BACKOFF_RESET { state.delay * 2 } else { Duration::ZERO };
+        state.delay = doubled.clamp(FIRST_RESTART_DELAY, RESTART_DELAY_MAX);
+        state.restarts += 1;
+        state.backoff = Some(Backoff { exit, until: Instant::now() + state.delay });
+        true
+    }
+}

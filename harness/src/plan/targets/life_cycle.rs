@@ -1,0 +1,113 @@
+//! When a node starts, and whether it starts again after an exit.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools as _;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{NodeGroup, NodeKind};
+
+/// What a node waits for in another one before its first start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum StartCondition {
+    /// Its process was started.
+    Started,
+    /// It has passed its health check.
+    Healthy,
+    /// All nodes of its role are healthy, and the role's `setup` has run. A job has completed.
+    Ready,
+    /// It is a job, and has exited with code 0.
+    Completed,
+}
+
+/// When a node is started again after it has exited by itself.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum RestartPolicy {
+    /// It stays down.
+    #[default]
+    #[serde(alias = "no")]
+    Never,
+    /// Unless its exit code was 0.
+    OnFailure,
+    /// After every exit.
+    Always,
+}
+
+/// The exits that are no violation, if a restart follows. A signal is always one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "expected true, false, or a list of exit codes")]
+#[non_exhaustive]
+pub enum MayExit {
+    /// With any exit code, or with none.
+    Any(bool),
+    /// With these exit codes.
+    Codes(Vec<u8>),
+}
+
+impl MayExit {
+    pub(crate) fn allows(&self, code: i32) -> bool {
+        match self {
+            MayExit::Any(is_allowed) => *is_allowed,
+            MayExit::Codes(codes) => codes.iter().any(|it| i32::from(*it) == code),
+        }
+    }
+}
+
+/// Conditions by the name of a node or role.
+pub(crate) type Dependencies = BTreeMap<String, StartCondition>;
+
+/// Returns the nodes that each node waits for. One that has `declared` nothing waits for all earlier groups.
+pub(crate) fn resolve_dependencies(
+    groups: &[NodeGroup],
+    declared: &dyn Fn(&str) -> Option<Dependencies>,
+) -> Result<BTreeMap<String, Dependencies>, String> {
+    let mut resolved = BTreeMap::new();
+    let mut earlier = Dependencies::new();
+    for group in groups {
+        for node in &group.nodes {
+            let own = declared(node).map_or(Ok(earlier.clone()), |it| expand_roles(groups, it));
+            resolved.insert(node.clone(), own.map_err(|why| format!("{node} depends on {why}"))?);
+        }
+        earlier.extend(group.nodes.iter().map(|it| (it.clone(), StartCondition::Ready)));
+    }
+    refuse_cycle(&resolved).map(|()| resolved)
+}
+
+fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
+    let mut nodes = Dependencies::new();
+    for (name, condition) in declared {
+        let of_node = groups.iter().find(|it| it.contains(&name));
+        let Some(group) = of_node.or(groups.iter().find(|it| it.name == name)) else {
+            return Err(format!("`{name}`, which is neither a role nor a node"));
+        };
+        if condition == StartCondition::Completed && group.kind != NodeKind::Job {
+            return Err(format!("the completion of `{name}`, which is not a job"));
+        }
+        if of_node.is_some() && condition != StartCondition::Ready {
+            nodes.insert(name, condition);
+        } else {
+            nodes.extend(group.nodes.iter().map(|it| (it.clone(), condition)));
+        }
+    }
+    Ok(nodes)
+}
+
+fn refuse_cycle(dependencies: &BTreeMap<String, Dependencies>) -> Result<(), String> {
+    let mut waiting: BTreeSet<_> = dependencies.keys().collect();
+    while !waiting.is_empty() {
+        let can_start = |node: &&String| dependencies[*node].keys().all(|it| !waiting.contains(it));
+        let Some(next) = waiting.iter().copied().find(can_start) else {
+            return Err(format!(
+                "a cycle of dependencies keeps {} from starting; a role without `depends-on` waits for all earlier roles",
+                waiting.iter().join(", ")
+            ));
+        };
+        waiting.remove(next);
+    }
+    Ok(())
+}
