@@ -14,7 +14,7 @@ use sandbox::home::disk_of;
 use sandbox::image::{Content, Image, Mount, RunOptions};
 
 use crate::project::{self, Volume};
-use crate::{Condition, Container, Kind, Project, Restart, test_commands};
+use crate::{Condition, Container, Kind, Project, Restart};
 
 /// How a container starts and ends.
 #[derive(Clone, Debug, PartialEq)]
@@ -84,10 +84,7 @@ impl Project {
             content,
             is_read_only: false,
         };
-        if container.kind == Kind::Workload {
-            let shared = test_commands::shared_directory(run);
-            mounts.push(writable(shared.clone(), shared, Content::Empty));
-        } else if let Some(data) = data.filter(|data| {
+        if let Some(data) = data.filter(|data| {
             container.kind.is_node() && mounts.iter().all(|it| it.target != Path::new(data))
         }) {
             mounts.push(writable(

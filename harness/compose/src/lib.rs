@@ -13,7 +13,6 @@ mod options;
 mod project;
 mod secret_sources;
 pub mod survey;
-pub mod test_commands;
 
 pub use launch::Service;
 pub use options::{Compose, Options};

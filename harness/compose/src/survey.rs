@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use anyhow::Result;
+use sandbox::antithesis::templates::{TEMPLATES, templates_in};
 use sandbox::image::Image;
 
 use crate::project::stem;
-use crate::test_commands::{TEMPLATES, templates_in};
 use crate::{Container, Kind, Options, Project, config, import};
 
 /// Words in the names of workloads, the surest first.

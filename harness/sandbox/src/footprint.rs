@@ -36,6 +36,7 @@ const HARNESS_FILES: &[&str] = &[
     "disk-faults",
     "clock",
     "exit",
+    crate::antithesis::PARENT,
     crate::home::LOG,
 ];
 

@@ -6,6 +6,7 @@
 // On other systems, the build script of `store` reports what to do.
 #![cfg(target_os = "linux")]
 
+pub mod antithesis;
 pub mod clock;
 pub mod disk;
 pub mod doctor;

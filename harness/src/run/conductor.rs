@@ -69,6 +69,7 @@ impl<'r> Conductor<'r> {
 
         containers.await_self_driven(supervisor).await?;
         invoke_serially(supervisor, "checks", |workload| workload.last()).await?;
+        containers.record_gaps(supervisor)?;
         read_final_state(supervisor, &timer, is_quiescent).await?;
         // The final reads may be the first to touch a corrupted file.
         while supervisor.replace_corrupted_disks().await? {

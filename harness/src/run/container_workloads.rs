@@ -1,15 +1,23 @@
 //! Workloads that run in containers of the target: their test templates, or their own commands.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::Result;
-use compose::test_commands;
+use anyhow::{Result, ensure};
 use results::RunDirectory;
+use sandbox::antithesis::templates::{TEMPLATES, programs_of};
+use sandbox::antithesis::{MOUNT_POINT, library, pause_flag, shared_directory};
+use sandbox::image::EXEC_SCRIPT;
+use sandbox::isolation::exec::PID_FILE;
 use tokio::time::{Instant, sleep};
 use workloads::WorkloadSpec;
+use workloads::test_template::containers::{
+    Command, Container, Manifest, is_final_check, runs_under_faults,
+};
 
 use super::GLANCE;
 use super::supervisor::Supervisor;
+use super::template_choice::{Candidate, TemplateChoice};
 use crate::cluster::Cluster;
 use crate::plan::Plan;
 
@@ -22,6 +30,9 @@ pub(super) struct ContainerWorkloads {
     /// The containers whose own command is the workload.
     self_driven: Vec<String>,
     has_drivers: bool,
+    has_final_checks: bool,
+    /// Describes the skipped commands and lost assertions that were known at the start.
+    gaps: BTreeSet<String>,
     /// How long a command may go on after the faults.
     timeout: Duration,
 }
@@ -30,27 +41,81 @@ impl ContainerWorkloads {
     pub(super) fn find(
         plan: &Plan,
         directory: &RunDirectory,
-        _cluster: &mut Cluster,
+        cluster: &mut Cluster,
     ) -> Result<ContainerWorkloads> {
-        let mut found = ContainerWorkloads::default();
-        let Some(project) = plan.suite.cluster.project() else { return Ok(found) };
-        for load in &mut found.plan.insert(plan.clone()).suite.workloads {
+        let mut found = ContainerWorkloads {
+            gaps: lost_assertions(plan, cluster),
+            ..ContainerWorkloads::default()
+        };
+        let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
+        if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
+            found.gaps.extend(
+                library::find_loss_on_machine().map(|it| describe_loss("test commands", &it)),
+            );
+        }
+        let (candidates, mut manifest) = inspect_containers(plan, cluster)?;
+        let mut plan = plan.clone();
+        for load in &mut plan.suite.workloads {
             if let WorkloadSpec::TestTemplate(options) = &mut load.workload
                 && options.is_in_containers()
             {
-                let staged = test_commands::stage(
-                    project,
-                    &std::path::absolute(directory.path())?,
-                    plan.seed,
-                )?;
-                found.has_drivers = staged.has_drivers;
-                options.directory = staged.directory;
-                found.not_checked.extend(staged.not_checked);
-                (found.self_driven, found.timeout) =
-                    (staged.self_driven, Duration::from_secs(options.seconds));
+                found.choose_commands(&candidates, plan.seed, &mut manifest)?;
+                found.timeout = Duration::from_secs(options.seconds);
+                options.directory = std::path::absolute(directory.path())?.join("commands");
+                manifest.save(&options.directory)?;
+                return Ok(ContainerWorkloads { plan: Some(plan), ..found });
             }
         }
+        for Candidate { name, .. } in candidates.iter().filter(|it| it.commands().next().is_some())
+        {
+            found.gaps.insert(format!(
+                "the test commands of {name} were skipped: add the workload `test-template` without a `directory`, or hide {TEMPLATES}"
+            ));
+        }
         Ok(found)
+    }
+
+    fn choose_commands(
+        &mut self,
+        candidates: &[Candidate],
+        seed: u64,
+        manifest: &mut Manifest,
+    ) -> Result<()> {
+        let TemplateChoice { mut commands, alternatives, skipped } =
+            TemplateChoice::new(candidates, seed)?;
+        if !alternatives.is_empty() {
+            self.not_checked.push(format!(
+                "test templates that other seeds choose: {}",
+                alternatives.join(", ")
+            ));
+        }
+        if !skipped.is_empty() {
+            self.gaps.insert(format!("test commands were skipped: {}", skipped.join(", ")));
+        }
+        self.has_drivers = commands.keys().any(|it| runs_under_faults(it));
+        self.has_final_checks = commands.keys().any(|it| is_final_check(it));
+        for workload in candidates.iter().filter(|it| it.is_workload) {
+            if !self.has_drivers {
+                let command = Command { container: workload.name.clone(), program: None };
+                commands
+                    .insert(format!("parallel_driver_await_reply_to_{}", workload.name), command);
+            }
+            if !self.has_drivers || workload.commands().next().is_none() {
+                self.self_driven.push(workload.name.clone());
+            }
+        }
+        ensure!(
+            self.has_drivers || !self.self_driven.is_empty(),
+            "`test-template` needs a `directory`: no running container has a driver or an `anytime_` command in {TEMPLATES}"
+        );
+        manifest.commands = commands;
+        Ok(())
+    }
+
+    /// Records skipped commands and lost assertions, which prevent a valid verdict.
+    pub(super) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
+        let lost = lost_assertions(supervisor.run.plan, &mut supervisor.cluster);
+        self.gaps.union(&lost).try_for_each(|it| supervisor.run.recorder.lacks_evidence(it))
     }
 
     /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
@@ -76,6 +141,7 @@ impl ContainerWorkloads {
             }
             let reports = cluster.local_assertions();
             if self.has_drivers
+                || self.has_final_checks
                 || reports
                     .values()
                     .any(|all| all.iter().any(|(_, it)| !it.is_coverage && it.passes > 0))
@@ -91,4 +157,47 @@ impl ContainerWorkloads {
         }
         supervisor.record_crashes()
     }
+}
+
+/// Returns the nodes that run in images, and a manifest without commands.
+fn inspect_containers(plan: &Plan, cluster: &mut Cluster) -> Result<(Vec<Candidate>, Manifest)> {
+    let workloads = plan.suite.cluster.database().workload_nodes();
+    let faulted = plan.suite.node_names();
+    let mut candidates = Vec::new();
+    let mut manifest = Manifest::default();
+    for name in all_nodes(plan) {
+        if !cluster.local_instance(&name).is_ok_and(|it| it.has_image()) {
+            continue;
+        }
+        let home = std::path::absolute(&cluster.node(&name)?.directory)?;
+        let is_workload = workloads.contains(&name);
+        let container = Container {
+            exec: home.join(EXEC_SCRIPT),
+            pid_file: home.join(PID_FILE),
+            pause_flag: pause_flag(&home),
+            shared: shared_directory(&home),
+            mount_point: MOUNT_POINT.into(),
+            must_keep_running: is_workload && !faulted.contains(&name),
+        };
+        manifest.containers.insert(name.clone(), container);
+        // The commands of a workload that has exited give an error.
+        let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
+        candidates.push(Candidate { name, programs: programs_of(&home), is_workload, has_ended });
+    }
+    Ok((candidates, manifest))
+}
+
+fn lost_assertions(plan: &Plan, cluster: &mut Cluster) -> BTreeSet<String> {
+    let loss = |name: String| {
+        Some(describe_loss(&name, &cluster.local_instance(&name).ok()?.find_assertion_loss()?))
+    };
+    all_nodes(plan).into_iter().filter_map(loss).collect()
+}
+
+fn describe_loss(source: &str, reason: &str) -> String {
+    format!("Antithesis assertions of {source} may be lost: {reason}")
+}
+
+fn all_nodes(plan: &Plan) -> Vec<String> {
+    [plan.suite.node_names(), plan.suite.support_names()].concat()
 }

@@ -51,6 +51,7 @@ pub mod seat;
 pub(crate) mod signals;
 pub(crate) mod status_line;
 mod supervisor;
+mod template_choice;
 pub mod worker;
 pub(crate) mod workers;
 mod working_phases;

@@ -5,11 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use compose::test_commands::shared_directory;
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use sandbox::image::Content;
 use sandbox::isolation::exec::is_listening;
-use workloads::test_template::QuietRequests;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
 use super::yaml::Definition;
@@ -162,10 +160,6 @@ impl Target for ComposeTarget {
             results::artifact::record_private_copy(run, &mount.storage)?;
         }
         let mut environment = container.environment.clone();
-        if container.kind == Kind::Workload {
-            let program = QuietRequests::below(&shared_directory(run)).program()?;
-            environment.insert("ANTITHESIS_STOP_FAULTS".to_owned(), program.display().to_string());
-        }
         if !self.own.promote.is_empty() || self.own.membership.is_some() {
             // The files `leader` and `wiped` there tell an entrypoint how to rejoin.
             environment.insert("SCHISM_HOME".to_owned(), node.home.display().to_string());
@@ -240,6 +234,10 @@ impl Target for ComposeTarget {
             return self.definition.replica_state(node, timeout);
         }
         Box::pin(async move { self.ready(node, timeout).await.map(|()| ReplicaState::default()) })
+    }
+
+    fn workload_nodes(&self) -> Vec<String> {
+        self.project.workloads()
     }
 
     fn uses_program(&self) -> bool {

@@ -9,7 +9,7 @@
 //! | `singleton_driver_` | under faults, as the only driver of the run | `anytime_` |
 //! | `anytime_` | under faults | everything but `first_` |
 //! | `eventually_` | once each, after the last fault | nothing |
-//! | `finally_` | likewise, unless an earlier program had to be stopped | nothing |
+//! | `finally_` | likewise; it cannot fail if an earlier program was stopped | nothing |
 //!
 //! An exit code other than 0 is a violation, and so is a failed [assertion](crate::antithesis). A
 //! program that does not end
@@ -18,7 +18,11 @@
 //!
 //! Source: Antithesis, "Test commands" (test composer reference).
 
+#[doc(hidden)]
+pub mod containers;
+mod program;
 mod quiet;
+mod replies;
 mod runner;
 
 use std::io;
@@ -26,7 +30,6 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use checker::{Budget, Checker, Commands, Event, Function, History, Value};
 use rand::RngExt;
@@ -34,6 +37,7 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use self::containers::{Manifest, is_command, is_final_check, runs_under_faults};
 pub use self::quiet::{QuietRequest, QuietRequests};
 use self::runner::{Runners, Shared};
 use crate::antithesis::Assertions;
@@ -92,10 +96,7 @@ impl TestTemplateOptions {
             found: self.directory.display().to_string(),
         };
         let programs = programs(&self.directory).map_err(|_| refuse("a directory that exists"))?;
-        let is_driver = |name: &String| {
-            [PARALLEL, SERIAL, SINGLETON, ANYTIME].iter().any(|prefix| name.starts_with(prefix))
-        };
-        if programs.iter().any(is_driver) {
+        if programs.iter().any(|it| runs_under_faults(it)) {
             return Ok(());
         }
         Err(refuse(
@@ -110,13 +111,14 @@ impl TestTemplateOptions {
 /// A script that lacks the permission to execute is among them, so that a forgotten `chmod` is an
 /// error and no skipped check. It is not if it extends the name of an executable, as a backup does.
 fn programs(directory: &Path) -> io::Result<Vec<String>> {
+    if let Some(manifest) = Manifest::load(directory) {
+        return Ok(manifest.commands.into_keys().filter(|it| is_command(it)).collect());
+    }
     let (mut names, mut scripts) = (Vec::new(), Vec::new());
     for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        let mut prefixes =
-            [FIRST, PARALLEL, SERIAL, SINGLETON, ANYTIME, EVENTUALLY, FINALLY].iter();
-        if !prefixes.any(|prefix| name.starts_with(prefix)) {
+        if !is_command(&name) {
             continue;
         }
         let metadata = std::fs::metadata(entry.path())?;
@@ -245,19 +247,17 @@ impl Workload for TestTemplate {
             entries.filter(|it| it.metadata().is_ok_and(|it| it.permissions().mode() & 0o111 != 0));
         let mut ignored: Vec<String> =
             executable.map(|it| it.file_name().to_string_lossy().into_owned()).collect();
+        ignored.extend(self.0.manifest.commands.keys().cloned());
         ignored.retain(|name| {
             !commands.contains(name)
                 && !name.starts_with(['.', '_'])
                 && !name.starts_with("helper_")
         });
         ignored.sort();
+        let lacks_check =
+            !history.faults().is_empty() && !commands.iter().any(|it| is_final_check(it));
         commands.retain(|name| !started.contains(&&*run_of(name).key));
-        let skipped = commands.extract_if(.., |name| name.starts_with(FINALLY)).collect();
         let lists = [
-            (
-                "final checks that were skipped, because an earlier command exceeded `seconds`",
-                skipped,
-            ),
             ("test commands that this run did not choose", commands),
             ("programs and folders that are not named like a test command or `helper_*`", ignored),
         ];
@@ -265,17 +265,23 @@ impl Workload for TestTemplate {
         let lists = lists.map(|(what, names)| format!("{what}: {}", names.join(", ")));
         let recovery =
             "whether the servers recovered, if drivers ignore errors: add an `eventually_` command";
-        let lacks_check = !history.faults().is_empty() && self.last().is_empty();
         lists.chain(lacks_check.then(|| recovery.to_owned())).collect()
     }
 
     fn last(&self) -> Vec<Invocation> {
-        let mut checks = self.with_prefix(EVENTUALLY);
-        // A `finally_` command may assume that no work was left half done.
-        if !self.0.has_stopped_program.load(Ordering::Relaxed) {
-            checks.extend(self.with_prefix(FINALLY));
-        }
-        checks
+        // Chance must not skip a command: one that was never drawn, or always lost its container, runs now.
+        let has_singleton = self.0.has_singleton();
+        let is_repeated = |name: &str| {
+            name.starts_with(ANYTIME)
+                || !has_singleton && (name.starts_with(PARALLEL) || name.starts_with(SERIAL))
+        };
+        let names = programs(&self.0.options.directory).unwrap_or_default();
+        let missed = names.iter().filter(|it| is_repeated(it) && !self.0.has_run(it));
+        missed
+            .map(|it| run_of(it))
+            .chain(self.with_prefix(EVENTUALLY))
+            .chain(self.with_prefix(FINALLY))
+            .collect()
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

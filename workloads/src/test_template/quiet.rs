@@ -27,8 +27,8 @@ const LENGTH_MAX: Duration = Duration::from_hours(365 * 24);
 /// The channel on which the programs of one template ask for quiet periods.
 #[derive(Debug, Default)]
 pub struct QuietRequests {
-    /// `None`: a temporary directory is used.
-    directory: Option<PathBuf>,
+    /// One for each container. Without any, a temporary directory is used.
+    directories: Vec<PathBuf>,
     temporary: OnceLock<TempDir>,
     is_holding_commands: watch::Sender<bool>,
 }
@@ -52,13 +52,20 @@ impl QuietRequest {
 impl QuietRequests {
     /// Returns the channel that is at a fixed place in `parent`, where a container can see it.
     pub fn below(parent: &Path) -> QuietRequests {
-        QuietRequests { directory: Some(parent.join("quiet")), ..QuietRequests::default() }
+        QuietRequests::below_each([parent])
+    }
+
+    pub(super) fn below_each<'a>(parents: impl IntoIterator<Item = &'a Path>) -> QuietRequests {
+        let directories = parents.into_iter().map(|it| it.join("quiet")).collect();
+        QuietRequests { directories, ..QuietRequests::default() }
     }
 
     /// Sets whether programs wait until their requests are granted.
     pub fn set_listening(&self, is_listening: bool) -> io::Result<()> {
-        let flag = self.directory()?.join(LISTENING);
-        if is_listening { fs::write(flag, "") } else { fs::remove_file(flag) }
+        let mut flags = self.directories()?.into_iter().map(|it| it.join(LISTENING));
+        flags.try_for_each(
+            |flag| if is_listening { fs::write(flag, "") } else { fs::remove_file(flag) },
+        )
     }
 
     /// Returns the requests that were not granted yet.
@@ -68,7 +75,11 @@ impl QuietRequests {
             let length = Duration::try_from_secs_f64(seconds.min(LENGTH_MAX.as_secs_f64())).ok()?;
             Some(QuietRequest { length, file })
         };
-        Ok(fs::read_dir(self.directory()?)?.flatten().filter_map(|it| request(it.path())).collect())
+        let mut requests = Vec::new();
+        for directory in self.directories()? {
+            requests.extend(fs::read_dir(directory)?.flatten().filter_map(|it| request(it.path())));
+        }
+        Ok(requests)
     }
 
     /// Sets whether further programs must wait to start, so that they cannot extend a quiet period.
@@ -83,13 +94,18 @@ impl QuietRequests {
 
     /// Returns the value of `ANTITHESIS_STOP_FAULTS`.
     pub fn program(&self) -> io::Result<PathBuf> {
-        Ok(self.directory()?.join(PROGRAM))
+        Ok(self.directories()?[0].join(PROGRAM))
     }
 
-    fn directory(&self) -> io::Result<&Path> {
-        if let Some(directory) = &self.directory {
-            return install_program(directory).map(|()| &**directory);
+    /// Returns at least one directory, each with the program.
+    fn directories(&self) -> io::Result<Vec<&Path>> {
+        if self.directories.is_empty() {
+            return Ok(vec![self.temporary_directory()?]);
         }
+        self.directories.iter().map(|it| install_program(it).map(|()| it.as_path())).collect()
+    }
+
+    fn temporary_directory(&self) -> io::Result<&Path> {
         if let Some(directory) = self.temporary.get() {
             return Ok(directory.path());
         }
@@ -104,7 +120,11 @@ fn install_program(directory: &Path) -> io::Result<()> {
     if program.exists() {
         return Ok(());
     }
-    fs::create_dir_all(directory)?;
+    if !directory.exists() {
+        fs::create_dir_all(directory)?;
+        // All users who can write the parent may leave requests.
+        fs::set_permissions(directory, directory.join("..").metadata()?.permissions())?;
+    }
     fs::write(&program, SCRIPT)?;
     fs::set_permissions(program, fs::Permissions::from_mode(0o755))
 }

@@ -1,5 +1,6 @@
 //! Runs the programs of a test template, each in its own process group.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::net::SocketAddr;
@@ -15,8 +16,14 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 use tokio::sync::RwLock;
+use tokio::time::{sleep, timeout};
 
-use super::{ANYTIME, FIRST, PARALLEL, QuietRequests, SERIAL, TestTemplateOptions};
+use super::containers::{Container, Manifest};
+use super::program::{EXEC_ERROR, End, POLL_INTERVAL, Program};
+use super::replies::await_reply;
+use super::{
+    ANYTIME, FINALLY, FIRST, PARALLEL, QuietRequests, SERIAL, SINGLETON, TestTemplateOptions,
+};
 use crate::antithesis::{AssertionLog, Assertions, OUTPUT_VARIABLE};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::foreign::command::BrokenClient;
@@ -25,23 +32,19 @@ use crate::generator::Invocation;
 /// The output of so many failures of each program is kept.
 const OUTPUTS_MAX: usize = 20;
 
-/// A template whose programs run in containers has this subdirectory, which they see at the same path.
-const SHARED_DIRECTORY: &str = ".shared";
-/// The launcher of such a program writes here why it could not start. That is no failure of the test.
-const START_ERROR: &str = "start-error";
-/// A program of the harness itself writes here why it has neither succeeded nor failed.
-const NO_RESULT: &str = "schism-no-result";
-
 /// What all clients of a template share.
 pub(super) struct Shared {
     pub(super) options: TestTemplateOptions,
     pub(super) quiet: QuietRequests,
-    /// Whether a program that may change data was killed for taking too long.
-    pub(super) has_stopped_program: AtomicBool,
+    /// Empty unless the commands are in containers.
+    pub(super) manifest: Manifest,
+    /// Whether a program that may change data was killed, by its timeout or with its container.
+    has_stopped_program: AtomicBool,
+    has_singleton: AtomicBool,
+    /// The programs that have ended by themselves or used up their time.
+    finished: Mutex<BTreeSet<String>>,
     /// The directory for the output of failed programs.
     pub(super) outputs: OnceLock<PathBuf>,
-    /// Where programs get their output directories.
-    scratch: PathBuf,
     /// Locked by a serial driver, and shared by parallel ones.
     drivers: RwLock<()>,
     assertions: Mutex<Assertions>,
@@ -51,18 +54,34 @@ pub(super) struct Shared {
 
 impl Shared {
     pub(super) fn new(options: TestTemplateOptions) -> Shared {
-        let scratch = Some(options.directory.join(SHARED_DIRECTORY))
-            .filter(|it| it.is_absolute() && it.is_dir());
+        let manifest = Manifest::load(&options.directory).unwrap_or_default();
         Shared {
             options,
-            quiet: scratch.as_deref().map(QuietRequests::below).unwrap_or_default(),
-            scratch: scratch.unwrap_or_else(std::env::temp_dir),
+            quiet: QuietRequests::below_each(
+                manifest.containers.values().map(|it| it.shared.as_path()),
+            ),
+            manifest,
+            has_singleton: AtomicBool::new(false),
+            finished: Mutex::default(),
             has_stopped_program: AtomicBool::new(false),
             outputs: OnceLock::new(),
             drivers: RwLock::default(),
             assertions: Mutex::default(),
             setups: Mutex::default(),
         }
+    }
+
+    pub(super) fn has_run(&self, name: &str) -> bool {
+        lock(&self.finished).contains(name)
+    }
+
+    /// Whether the driver of this run is a singleton.
+    pub(super) fn has_singleton(&self) -> bool {
+        self.has_singleton.load(Ordering::Relaxed)
+    }
+
+    fn timeout(&self) -> Duration {
+        Duration::from_secs(self.options.seconds)
     }
 
     pub(super) fn assertions(&self) -> Assertions {
@@ -136,53 +155,89 @@ impl Runner {
         let _exclusive = if name.starts_with(SERIAL) { Some(drivers.write().await) } else { None };
         let _shared = if name.starts_with(PARALLEL) { Some(drivers.read().await) } else { None };
         self.shared.quiet.await_release().await;
-        self.run(name).await
+        self.shared.has_singleton.fetch_or(name.starts_with(SINGLETON), Ordering::Relaxed);
+        let Manifest { containers, commands } = &self.shared.manifest;
+        let Some(command) = commands.get(name) else {
+            let path = self.shared.options.directory.join(name);
+            return self.run(&Program { name, path, container: None }).await;
+        };
+        let container = &containers[&command.container];
+        match command.program.clone() {
+            Some(path) => self.run(&Program { name, path, container: Some(container) }).await,
+            None => Ok(self.observe_workload(name, container).await),
+        }
     }
 
-    async fn run(&self, name: &str) -> io::Result<Completion> {
-        let scratch = tempfile::tempdir_in(&self.shared.scratch)?;
-        let log = AssertionLog::watch(scratch.path())?;
-        let mut child = self.spawn(name, scratch.path(), &log)?;
-        let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
-        let timeout = Duration::from_secs(self.shared.options.seconds);
-        let status = tokio::time::timeout(timeout, child.wait()).await.ok().transpose()?;
-        if status.is_none() && !name.starts_with(ANYTIME) {
-            self.shared.has_stopped_program.store(true, Ordering::Relaxed);
+    /// Succeeds when the container's own command gets a reply.
+    async fn observe_workload(&self, name: &str, container: &Container) -> Completion {
+        lock(&self.shared.finished).insert(name.to_owned());
+        match timeout(self.shared.timeout(), await_reply(&container.pid_file)).await {
+            Ok(true) => Completion::Ok(Value::Int(0), None),
+            Ok(false) => {
+                back_off("the command of the workload has ended; it must outlast `phases.faults`")
+                    .await
+            }
+            Err(_) => Completion::Info(format!("no reply within {:?}", self.shared.timeout())),
         }
-        if name.starts_with(FIRST) && status.is_some() {
-            // A setup may leave a service running for the other programs.
-            std::mem::forget(group);
-        } else {
-            drop(group);
+    }
+
+    async fn run(&self, program: &Program<'_>) -> io::Result<Completion> {
+        if program.is_paused() {
+            return Ok(back_off("its container is paused").await);
         }
-        if let Ok(reason) = std::fs::read_to_string(scratch.path().join(START_ERROR)) {
-            return Err(io::Error::other(format!(
-                "{reason}; the container must keep running, and have the interpreter of the `#!` line"
-            )));
-        }
-        if let Some(reason) = last_line(&scratch.path().join(NO_RESULT)) {
-            return Ok(Completion::Info(reason));
-        }
+        let name = program.name;
+        // A `finally_` command may assume that no work was left half done.
+        let is_tentative =
+            name.starts_with(FINALLY) && self.shared.has_stopped_program.load(Ordering::Relaxed);
+        let (log, scratch) = program.create_scratch()?;
+        let end = self.execute(program, scratch.path()).await?;
         let assertions = log.read()?;
         let violation = assertions.iter().find_map(|(_, it)| it.violation.clone());
-        let line = ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
-        if violation.is_some() || status.is_some_and(|it| !it.success()) {
+        let completion = match (violation, end) {
+            (Some(violation), _) => Completion::Fail(format!("a violation: {violation}")),
+            (None, End::Timeout) => {
+                Completion::Info(format!("stopped after {:?}", self.shared.timeout()))
+            }
+            (None, End::Unavailable(reason) | End::Interrupted(reason)) => back_off(&reason).await,
+            (None, End::Exit(status)) if status.success() => Completion::Ok(Value::Int(0), None),
+            (None, End::Exit(status)) => {
+                let line =
+                    ["stderr", "stdout"].iter().find_map(|it| last_line(&scratch.path().join(it)));
+                Completion::Fail(format!("{status}: {}", line.unwrap_or_default()))
+            }
+        };
+        if let Completion::Fail(reason) = &completion {
             // The failure counts even if its output cannot be kept.
             let _ = self.keep_output(name, scratch.path());
+            if is_tentative {
+                return Ok(Completion::Info(format!(
+                    "it failed, but an earlier command was stopped halfway ({reason})"
+                )));
+            }
         }
         if name.starts_with(FIRST) {
             lock(&self.shared.setups).push((log, scratch));
         } else {
             lock(&self.shared.assertions).merge(assertions);
         }
-        Ok(match (violation, status) {
-            (Some(violation), _) => Completion::Fail(format!("a violation: {violation}")),
-            (None, None) => Completion::Info(format!("stopped after {timeout:?}")),
-            (None, Some(status)) if status.success() => Completion::Ok(Value::Int(0), None),
-            (None, Some(status)) => {
-                Completion::Fail(format!("{status}: {}", line.unwrap_or_default()))
-            }
-        })
+        Ok(completion)
+    }
+
+    async fn execute(&self, program: &Program<'_>, scratch: &Path) -> io::Result<End> {
+        let mut child = self.spawn(program, scratch)?;
+        let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
+        let end = program.wait(&mut child, scratch, self.shared.timeout()).await?;
+        if matches!(end, End::Timeout | End::Interrupted(_)) && !program.name.starts_with(ANYTIME) {
+            self.shared.has_stopped_program.store(true, Ordering::Relaxed);
+        }
+        if matches!(end, End::Exit(_) | End::Timeout) {
+            lock(&self.shared.finished).insert(program.name.to_owned());
+        }
+        if program.name.starts_with(FIRST) && matches!(end, End::Exit(_)) {
+            // A setup may leave a service running for the other programs.
+            std::mem::forget(group);
+        }
+        Ok(end)
     }
 
     fn keep_output(&self, name: &str, scratch: &Path) -> io::Result<()> {
@@ -201,13 +256,19 @@ impl Runner {
     }
 
     /// Starts a program. Its output goes to files, because its children could keep a pipe open.
-    fn spawn(&self, name: &str, scratch: &Path, log: &AssertionLog) -> io::Result<Child> {
-        let mut command = Command::new(self.shared.options.directory.join(name));
+    fn spawn(&self, program: &Program<'_>, scratch: &Path) -> io::Result<Child> {
+        let mut command = Command::new(program.container.map_or(&program.path, |it| &it.exec));
         command.envs(crate::exported::environment());
+        let output = if let Some(container) = program.container {
+            command.arg(&program.path).env("SCHISM_EXEC_ERROR", scratch.join(EXEC_ERROR));
+            command.env_remove("ANTITHESIS_STOP_FAULTS");
+            container.mount_point.join(scratch.file_name().unwrap_or_default())
+        } else {
+            command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);
+            scratch.to_owned()
+        };
         command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);
-        command.env(OUTPUT_VARIABLE, log.next_path()?).env("ANTITHESIS_OUTPUT_DIR", scratch);
-        command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);
-        command.env("SCHISM_START_ERROR", scratch.join(START_ERROR));
+        command.env(OUTPUT_VARIABLE, output.join("sdk.jsonl")).env("ANTITHESIS_OUTPUT_DIR", output);
         command.stdout(File::create(scratch.join("stdout"))?);
         command.stderr(File::create(scratch.join("stderr"))?);
         command.stdin(Stdio::null()).process_group(0).spawn().map_err(|error| {
@@ -218,6 +279,12 @@ impl Runner {
             io::Error::other(format!("{error}; {remedy}"))
         })
     }
+}
+
+/// Returns an indefinite result after a delay, so that a client without a rate does not spin.
+async fn back_off(reason: &str) -> Completion {
+    sleep(POLL_INTERVAL).await;
+    Completion::Info(reason.to_owned())
 }
 
 /// Kills a process group when it is dropped.

@@ -41,11 +41,14 @@ impl Checker for Commands {
         let (verdict, how) = match (anomalies.len(), ended) {
             (0, 0) => (Verdict::Unknown, "none finished".to_owned()),
             (0, _) if !unfinished.is_empty() => {
+                let last = runs.iter().rfind(|run| unfinished.contains(program(run)));
+                let reason = last.and_then(|run| run.error.as_deref());
                 let names = Vec::from_iter(unfinished).join(", ");
-                (
-                    Verdict::Unknown,
-                    format!("{names} never finished within the template's `seconds`"),
-                )
+                let how = match reason.filter(|it| !it.starts_with("stopped after")) {
+                    Some(reason) => format!("{names} gave no result: {reason}"),
+                    None => format!("{names} never finished within the template's `seconds`"),
+                };
+                (Verdict::Unknown, how)
             }
             (0, _) if ended == runs.len() => (Verdict::Valid, "all succeeded".to_owned()),
             (0, _) => (Verdict::Valid, format!("{ended} succeeded, and no other finished in time")),

@@ -295,6 +295,7 @@ fn binds(
 ) -> Result<Vec<Bind>> {
     let mut binds = vec![Bind::new(Some(home), home), Bind::new(Some(home), &home.canonicalize()?)];
     binds.dedup_by(|one, other| one.target == other.target);
+    binds.push(crate::antithesis::share_directory(home)?);
     let mut add = |bind: Bind| {
         let first_inner = binds.iter().position(|it| it.target.starts_with(&bind.target));
         binds.insert(first_inner.unwrap_or(binds.len()), bind);

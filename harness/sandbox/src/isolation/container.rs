@@ -66,7 +66,8 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
         for name in std::env::var("SCHISM_EXPORTED").unwrap_or_default().split_whitespace() {
             command.envs(std::env::var_os(name).map(|value| (name, value)));
         }
-        if image.entry == Entry::Join {
+        command.envs(crate::antithesis::VARIABLES);
+        if image.entry == Entry::Join || exec::is_test_command() {
             return exec::run(home, image, &mut command);
         }
     }

@@ -9,23 +9,33 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use nix::sched::{CloneFlags, setns};
 
 use super::new_root::NewRoot;
 
 /// The file with the id, in the node's directory.
 pub const PID_FILE: &str = "container.pid";
-/// Names the file for a start error. An exit code would be ambiguous, because the command may return any code.
-const ERROR_VARIABLE: &str = "SCHISM_START_ERROR";
-/// The variables of test commands. No other variable of the caller enters the container.
-const PASSED_VARIABLES: &[&str] = &[
-    "SCHISM_NODE",
-    "SCHISM_NODES",
-    "ANTITHESIS_OUTPUT_DIR",
-    "ANTITHESIS_SDK_LOCAL_OUTPUT",
-    "ANTITHESIS_STOP_FAULTS",
-];
+/// Set for a test command. It names the file for an error: the [`Stage`], a space and the reason. An exit code would be
+/// ambiguous, because the command may return any code.
+const ERROR_VARIABLE: &str = "SCHISM_EXEC_ERROR";
+/// The variables of the caller that enter the container. A test command also brings its own paths for the SDK.
+const PASSED_VARIABLES: &[&str] = &["SCHISM_NODE", "SCHISM_NODES"];
+
+/// Where a command has failed without a result of its own.
+#[derive(Debug)]
+enum Stage {
+    /// The container was not running.
+    Join,
+    /// The program cannot be executed.
+    Start,
+    /// The container ended under it.
+    Run,
+}
+
+pub(super) fn is_test_command() -> bool {
+    std::env::var_os(ERROR_VARIABLE).is_some()
+}
 
 /// Writes the id of this process. Commands can join its container while the result is locked.
 pub(super) fn publish(home: &Path) -> Result<File> {
@@ -53,27 +63,44 @@ pub fn is_listening(home: &Path) -> Result<bool> {
 
 /// Runs `command`, and exits with its code. Returns only after an error.
 pub(super) fn run(home: &Path, image: &NewRoot, command: &mut Command) -> Result<()> {
-    for name in PASSED_VARIABLES {
+    let of_sdk =
+        crate::antithesis::VARIABLES.iter().map(|(name, _)| name).filter(|_| is_test_command());
+    for name in PASSED_VARIABLES.iter().chain(of_sdk) {
         if let Some(value) = std::env::var_os(name) {
             command.env(name, value);
         }
     }
+    let error_file = std::env::var_os(ERROR_VARIABLE).map(File::create).transpose()?;
     let failed = format!("failed to start {}", command.get_program().display());
-    let result = join(home, image).and_then(|()| Ok(command.status()?)).context(failed);
-    let result = result.and_then(|status| {
-        ensure!(status.signal().is_none() || !has_ended(), "its container ended while it ran");
-        Ok(status)
-    });
-    if let (Err(error), Some(file)) = (&result, std::env::var_os(ERROR_VARIABLE)) {
-        fs::write(file, format!("{error:#}"))?;
+    let (stage, error) = match join(home, image).map(|()| command.status()) {
+        Err(error) => (Stage::Join, error.context(failed)),
+        Ok(Err(_)) if is_ending() => {
+            (Stage::Join, anyhow!("its container is not running").context(failed))
+        }
+        Ok(Err(error)) => (Stage::Start, anyhow!(error).context(failed)),
+        // A script may see its child killed, and exit with a code before its own signal arrives.
+        Ok(Ok(status)) if !status.success() && is_ending() => {
+            (Stage::Run, anyhow!("its container ended while it ran"))
+        }
+        Ok(Ok(status)) => {
+            std::process::exit(status.code().unwrap_or(128 + status.signal().unwrap_or_default()))
+        }
+    };
+    if let Some(mut file) = error_file {
+        write!(file, "{stage:?} {error:#}")?;
     }
-    let status = result?;
-    std::process::exit(status.code().unwrap_or(128 + status.signal().unwrap_or_default()))
+    Err(error)
 }
 
-/// Whether the joined container has lost its init. The kernel then refuses to fork into it.
-fn has_ended() -> bool {
-    Command::new("/").status().is_err_and(|it| it.kind() == ErrorKind::OutOfMemory)
+/// Whether the init of the joined container has a pending SIGKILL, or has exited. The kernel then refuses to fork.
+fn is_ending() -> bool {
+    const SIGKILL_BIT: u64 = 1 << 8;
+    let status = fs::read_to_string("/proc/1/status").unwrap_or_default();
+    let pending = status
+        .lines()
+        .find_map(|it| u64::from_str_radix(it.strip_prefix("ShdPnd:")?.trim(), 16).ok());
+    pending.is_some_and(|it| it & SIGKILL_BIT != 0)
+        || Command::new("/").status().is_err_and(|it| it.kind() == ErrorKind::OutOfMemory)
 }
 
 fn join(home: &Path, image: &NewRoot) -> Result<()> {

@@ -120,6 +120,7 @@ impl NewRoot {
             read_only.extend(it.is_read_only.then_some(target));
         }
         fs::create_dir_all(resolve(&self.root, &self.working_directory)?)?;
+        crate::antithesis::prepare_first_start(self)?;
         // Until here, inner mounts may need to create their mount points.
         read_only.iter().try_for_each(|it| make_read_only(it))?;
         chdir(&self.root)?;

@@ -22,7 +22,7 @@ impl Killer {
     pub fn kill_each(&self) -> io::Result<bool> {
         let mut killed = Vec::new();
         while let Some(outer) = self.0.upgrade().map(|pid| *pid) {
-            let mut found = match tree::below(outer) {
+            let mut found = match tree::in_container(outer) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => break,
                 found => found?,
             };

@@ -281,7 +281,8 @@ impl NodeProcess {
     /// Returns the state of every thread. `Z` for a server that is dead and was not reaped yet.
     pub fn states(&self) -> Result<StateEvidence, ProcessError> {
         let failed = |source| self.system("inspect", source);
-        let states = match &self.processes().map_err(failed)?[..] {
+        let all = if self.is_contained { tree::pausable(self.pid) } else { self.processes() };
+        let states = match &all.map_err(failed)?[..] {
             [one] => proc_stat::states(*one).map_err(failed)?,
             several => {
                 // One of several may have ended since it was listed.
@@ -366,12 +367,11 @@ impl NodeProcess {
     }
 
     fn signal_container(&self, signal: Signal) -> io::Result<()> {
-        let below = tree::below(self.pid)?;
         let receivers = match signal {
             // Everything else ends with init, and only then does the outer process.
-            Signal::SIGKILL => vec![below.first().copied().unwrap_or(self.pid)],
-            Signal::SIGSTOP | Signal::SIGCONT => below.into_iter().skip(1).collect(),
-            _ => match below.get(1) {
+            Signal::SIGKILL => vec![tree::below(self.pid)?.first().copied().unwrap_or(self.pid)],
+            Signal::SIGSTOP | Signal::SIGCONT => tree::pausable(self.pid)?,
+            _ => match tree::below(self.pid)?.get(1) {
                 Some(server) => vec![*server],
                 // The outer process passes this signal on when the server has started.
                 None => return signal_each(&[self.pid], Signal::SIGTERM),

@@ -15,10 +15,27 @@ use super::proc_stat::directory_of;
 struct Entry {
     parent: i32,
     id: Pid,
+    /// How many PID namespaces it is in.
+    depth: usize,
 }
 
 /// Returns the processes below `top`, parents before their children.
 pub(crate) fn below(top: Pid) -> io::Result<Vec<Pid>> {
+    search(top, false)
+}
+
+/// Returns the processes in the container whose outer process is `outer`: init, the commands that have joined it from
+/// outside, and then the descendants of these.
+pub(crate) fn in_container(outer: Pid) -> io::Result<Vec<Pid>> {
+    search(outer, true)
+}
+
+/// Returns the processes that a pause of a container stops: all but init.
+pub(super) fn pausable(outer: Pid) -> io::Result<Vec<Pid>> {
+    Ok(in_container(outer)?.into_iter().skip(1).collect())
+}
+
+fn search(top: Pid, includes_joined: bool) -> io::Result<Vec<Pid>> {
     let depth = ids(&fs::read_to_string("/proc/self/status")?).len();
     let number = |name: &str| name.parse::<i32>().ok();
     let mut entries = BTreeMap::new();
@@ -30,7 +47,7 @@ pub(crate) fn below(top: Pid) -> io::Result<Vec<Pid>> {
         let (Some(parent), Some(&id)) = (parent(&status), ids(&status).get(depth - 1)) else {
             continue;
         };
-        entries.insert(shown, Entry { parent, id: Pid::from_raw(id) });
+        entries.insert(shown, Entry { parent, id: Pid::from_raw(id), depth: ids(&status).len() });
     }
     let top = directory_of(top)?;
     let mut known: Vec<i32> =
@@ -43,8 +60,29 @@ pub(crate) fn below(top: Pid) -> io::Result<Vec<Pid>> {
             known.push(shown);
             found.push(entry.id);
         }
+        if includes_joined
+            && next == 1
+            && let Some(&init) = known.get(1)
+        {
+            for shown in joined(&entries, init) {
+                known.push(shown);
+                found.push(entries[&shown].id);
+            }
+        }
     }
     Ok(found)
+}
+
+/// Returns the other processes in the PID namespace of `init` whose parents are outside it.
+fn joined(entries: &BTreeMap<i32, Entry>, init: i32) -> Vec<i32> {
+    let namespace = |shown: i32| fs::read_link(format!("/proc/{shown}/ns/pid")).ok();
+    let own = namespace(init);
+    let has_joined = |shown: &i32| {
+        let entry = &entries[shown];
+        entries.get(&entry.parent).is_some_and(|it| it.depth < entry.depth)
+            && namespace(*shown) == own
+    };
+    entries.keys().copied().filter(|it| *it != init && own.is_some()).filter(has_joined).collect()
 }
 
 /// Returns the ids of a process, from the namespace of `/proc` to its own.

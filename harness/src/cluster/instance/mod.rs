@@ -4,6 +4,7 @@
 //! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
+mod antithesis;
 mod request;
 mod setup;
 
@@ -21,7 +22,7 @@ use sandbox::isolation::private_tmp;
 use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
+use workloads::antithesis::AssertionLog;
 
 pub(super) use request::Request;
 pub(crate) use sandbox::footprint::DataLocation;
@@ -94,6 +95,7 @@ pub(super) struct Ended {
 impl Instance {
     /// Carries out `order`. *Requires* a process that was started, unless it is to be started.
     pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
+        self.update_pause_flag(&order)?;
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             self.seed_new_disk()?;
@@ -122,26 +124,6 @@ impl Instance {
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
         }
-    }
-
-    /// Gives the next process of an external server a new file for its assertions.
-    fn redirect_assertions(&mut self) -> Result<()> {
-        if self.start.container.is_some() && self.assertions.is_none() {
-            self.assertions = Some(AssertionLog::watch(&self.home)?);
-        }
-        if let Some(log) = &self.assertions {
-            let path = log.next_path()?.display().to_string();
-            self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
-            // Programs without an SDK append to `sdk.jsonl` in this directory, which is the same file.
-            let directory = self.home.display().to_string();
-            self.start.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
-        }
-        Ok(())
-    }
-
-    /// Whether a process has reported `setup_complete`.
-    pub(super) fn has_completed_setup(&self) -> bool {
-        self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
     }
 
     async fn power_off(&mut self) -> Result<ExitEvidence> {

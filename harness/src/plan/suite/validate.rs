@@ -203,11 +203,11 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         spec.validate().map_err(|error| Mistake::at(at, error.to_string()))?;
         if matches!(spec.without_command(), WorkloadSpec::TestTemplate(it) if it.is_in_containers())
             && (spec != spec.without_command()
-                || suite.cluster.project().is_none_or(|it| it.workloads().is_empty()))
+                || suite.all_groups().iter().all(|it| it.image.is_none()))
         {
             return Err(Mistake::at(
                 at,
-                "needs `directory`, or else a Compose file with `workload` services and no `check-command`",
+                "needs `directory`, or else nodes in images and no `check-command`",
             ));
         }
         if load.clients == 0 || load.clients > CLIENTS_MAX {

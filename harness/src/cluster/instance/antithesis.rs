@@ -1,0 +1,62 @@
+//! Connects a node to Antithesis SDKs and test commands.
+
+use std::fs;
+
+use anyhow::Result;
+use sandbox::antithesis::{library, pause_flag, shared_directory};
+use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
+use workloads::test_template::QuietRequests;
+
+use super::{Instance, ProcessOrder};
+
+impl Instance {
+    /// Gives the next process of an external server a new file for its assertions.
+    pub(super) fn redirect_assertions(&mut self) -> Result<()> {
+        if self.assertions.is_none() && self.has_image() {
+            let shared = shared_directory(&self.home);
+            QuietRequests::below(&shared).program()?;
+            self.assertions = Some(AssertionLog::watch_container(&shared, &self.home)?);
+        } else if self.assertions.is_none() && self.start.container.is_some() {
+            self.assertions = Some(AssertionLog::watch(&self.home)?);
+        }
+        let Some(log) = &self.assertions else { return Ok(()) };
+        let path = log.next_path()?.display().to_string();
+        // In an image, the sandbox sets these variables.
+        if !self.has_image() {
+            self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
+            // Programs without an SDK append to `sdk.jsonl` in this directory, which is the same file.
+            let directory = self.home.display().to_string();
+            self.start.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn has_image(&self) -> bool {
+        self.rootfs.is_some()
+    }
+
+    /// Whether a process has reported `setup_complete`.
+    pub(in crate::cluster) fn has_completed_setup(&self) -> bool {
+        self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
+    }
+
+    /// Returns why assertions of this node do not arrive, if there is a sign of that.
+    pub(crate) fn find_assertion_loss(&self) -> Option<String> {
+        self.assertions.as_ref()?;
+        match &self.rootfs {
+            Some(rootfs) => library::find_loss(&self.home, &rootfs.overlay().root),
+            None => library::find_loss_on_machine(),
+        }
+    }
+
+    /// Keeps test commands from starting in a paused container, as Docker does.
+    pub(super) fn update_pause_flag(&self, order: &ProcessOrder) -> Result<()> {
+        let flag = pause_flag(&self.home);
+        match order {
+            ProcessOrder::Pause if self.has_image() => fs::write(flag, "")?,
+            ProcessOrder::Start | ProcessOrder::Resume if flag.exists() => fs::remove_file(flag)?,
+            _ => {}
+        }
+        Ok(())
+    }
+}
