@@ -6,6 +6,9 @@ cluster:
   target:
     program: pg_autoctl
     port: 5432
+    # It exits with 12 if it cannot reach the monitor at startup. Its systemd unit would restart it.
+    restart: on-failure
+    may-exit: [12]
     environment:
       PGDATA: "{{data}}/postgres"
       XDG_CONFIG_HOME: "{{data}}/config"
@@ -24,9 +27,7 @@ cluster:
           echo 'host all,replication all 0.0.0.0/0 trust' >>"$PGDATA/pg_hba.conf"
           cat {{home|quote}}/more.conf >>"$PGDATA/postgresql.conf"
         fi
-        # It exits with 12 if it cannot reach the monitor at startup. Its systemd unit would restart it.
-        trap 'kill $!; wait; exit' TERM
-        until {{program|quote}} run & wait $!; do [ $? = 12 ]; sleep 1; done
+        exec {{program|quote}} run
       query.sh: |
         # Runs the query $2 in the database $1, and succeeds if it returns true.
         [ "$(psql -XAtc "$2" "host={{ip}} user=schism connect_timeout=2 dbname=$1")" = t ]
@@ -41,14 +42,13 @@ cluster:
         pgautofailover.health_check_timeout = 1000
         pgautofailover.health_check_retry_delay = 500
         pgautofailover.primary_demote_timeout = 5000
-      setup.sh: |
-        until psql -XAt "host={{roles.monitor[0].ip}} user=schism dbname=pg_auto_failover" \
+      table.sh: |
+        set -eu
+        psql -XAt "host={{roles.monitor[0].ip}} user=schism dbname=pg_auto_failover" \
           -c "SELECT count(*) FROM pgautofailover.node WHERE reportedstate IN ('primary', 'secondary')" | grep -qx 3
-        do sleep 1; done
         psql "host={{roles.data|map(attribute='ip')|join(',')}} user=schism dbname=postgres target_session_attrs=read-write" \
           -c 'CREATE TABLE IF NOT EXISTS element (key text, value bigint, PRIMARY KEY (key, value))'
     ready: { command: [sh, "{{home}}/query.sh", postgres, "SELECT current_setting('shared_buffers') = '16MB'"] }
-    setup: [sh, "{{home}}/setup.sh"]
     client: postgres
     roles:
       - name: monitor
@@ -60,11 +60,13 @@ cluster:
         nodes: [n1, n2, n3]
         start: [sh, "{{home}}/start.sh", postgres, "--name={{node}}", "--monitor=postgres://autoctl_node@{{roles.monitor[0].ip}}:{{port}}/pg_auto_failover"]
         leader: { command: [sh, "{{home}}/query.sh", postgres, SELECT NOT pg_is_in_recovery()] }
+      # It fails until all three servers replicate.
+      - { name: table, job: true, restart: on-failure, start: [sh, "{{home}}/table.sh"] }
 workloads:
   # Standbys refuse their share, but an old and a new primary both get requests.
   - { workload: { set: { checkers: [lost-writes, convergence] } }, clients: 6, placement: per-node, rate: 30, timeout: 3s }
 phases: { warm-up: 2s, faults: 45s, recovery: 10s, quiesce: 2m }
-timeouts: { startup: 3m, setup: 2m }
+timeouts: { startup: 3m }
 faults:
   - partition: { shapes: [isolate, one-way, bridge], every: 3s, lasting: 25s }
   - pause: { every: 3s, lasting: 25s }

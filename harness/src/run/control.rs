@@ -102,6 +102,9 @@ pub(crate) struct Attachment {
     pub(crate) run_directory: PathBuf,
     /// `None`: the nodes are on the machine's own network.
     pub(crate) network: Option<NetworkAccess>,
+    /// The variables that `setup` has exported.
+    #[serde(default)]
+    pub(crate) exported: std::collections::BTreeMap<String, String>,
 }
 
 pub(super) struct Call {

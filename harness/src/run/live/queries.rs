@@ -29,6 +29,7 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
         anyhow::Ok(serde_json::to_value(Attachment {
             nodes: suite.node_names().iter().map(|it| (it.clone(), addresses[it])).collect(),
             serving,
+            exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: NetworkAccess::of_this_run(session.outer_process, hosts)?,
         })?)

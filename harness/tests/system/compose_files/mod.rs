@@ -3,6 +3,7 @@
 mod life_cycle;
 mod plans;
 mod secrets;
+mod servers;
 mod workloads;
 
 use std::os::unix::process::CommandExt;

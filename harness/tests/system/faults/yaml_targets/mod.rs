@@ -8,6 +8,7 @@ mod crash_points;
 mod data_directories;
 mod debugging;
 pub(crate) mod images;
+mod life_cycle;
 mod logs;
 mod members;
 mod ready_made;
