@@ -12,7 +12,7 @@ use sandbox::isolation::exec::PID_FILE;
 use tokio::time::{Instant, sleep};
 use workloads::WorkloadSpec;
 use workloads::test_template::containers::{
-    Command, Container, Manifest, is_final_check, runs_under_faults,
+    Command, Container, Manifest, is_driver, is_final_check, runs_under_faults,
 };
 
 use super::GLANCE;
@@ -29,6 +29,7 @@ pub(super) struct ContainerWorkloads {
     pub(super) not_checked: Vec<String>,
     /// The containers whose own command is the workload.
     self_driven: Vec<String>,
+    /// Whether test commands run during the faults.
     has_drivers: bool,
     has_final_checks: bool,
     /// Describes the skipped commands and lost assertions that were known at the start.
@@ -68,8 +69,13 @@ impl ContainerWorkloads {
         }
         for Candidate { name, .. } in candidates.iter().filter(|it| it.commands().next().is_some())
         {
+            // A target that only takes its program from an image has no mounts with which to hide them.
+            if cluster.node(name)?.launch.container.is_none() {
+                found.not_checked.push(format!("the test commands in the image of {name}"));
+                continue;
+            }
             found.gaps.insert(format!(
-                "the test commands of {name} were skipped: add the workload `test-template` without a `directory`, or hide {TEMPLATES}"
+                "the test commands of {name} were skipped: add the workload `test-template` without a `directory`, or mount a tmpfs at {TEMPLATES}"
             ));
         }
         Ok(found)
@@ -94,13 +100,15 @@ impl ContainerWorkloads {
         }
         self.has_drivers = commands.keys().any(|it| runs_under_faults(it));
         self.has_final_checks = commands.keys().any(|it| is_final_check(it));
+        // `anytime_` commands may only monitor a workload that runs on its own.
+        let has_load = commands.keys().any(|it| is_driver(it));
         for workload in candidates.iter().filter(|it| it.is_workload) {
             if !self.has_drivers {
                 let command = Command { container: workload.name.clone(), program: None };
                 commands
                     .insert(format!("parallel_driver_await_reply_to_{}", workload.name), command);
             }
-            if !self.has_drivers || workload.commands().next().is_none() {
+            if !has_load || workload.commands().next().is_none() {
                 self.self_driven.push(workload.name.clone());
             }
         }
@@ -132,6 +140,9 @@ impl ContainerWorkloads {
         let Supervisor { run, cluster, .. } = supervisor;
         let deadline = Instant::now() + self.timeout;
         for name in &self.self_driven {
+            if self.has_drivers && cluster.local_instance(name)?.is_idle() {
+                continue;
+            }
             run.progress.phase("workload");
             while cluster.is_running(name) && Instant::now() < deadline {
                 cluster.supervising(sleep(GLANCE)).await?;

@@ -63,7 +63,12 @@ impl Manifest {
 
 /// Whether a program of this name runs during the faults. A template needs one that does.
 pub fn runs_under_faults(name: &str) -> bool {
-    [PARALLEL, SERIAL, SINGLETON, ANYTIME].iter().any(|it| name.starts_with(it))
+    is_driver(name) || name.starts_with(ANYTIME)
+}
+
+/// Whether a program of this name generates load.
+pub fn is_driver(name: &str) -> bool {
+    [PARALLEL, SERIAL, SINGLETON].iter().any(|it| name.starts_with(it))
 }
 
 /// Whether a program of this name runs after the faults.

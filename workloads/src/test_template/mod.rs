@@ -65,7 +65,7 @@ const FINALLY: &str = "finally_";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct TestTemplateOptions {
-    /// The directory with the programs. Without it, they are those of the `workload` services of a Compose file.
+    /// The directory with the programs. Without it, they are those in `/opt/antithesis/test/v1` of all containers.
     #[serde(default)]
     pub directory: PathBuf,
     /// How long a program may take, in seconds.
