@@ -125,3 +125,23 @@ fn check_environment(process: &Path) -> Option<String> {
         format!("{name} has an SDK, but runs without {OUTPUT_VARIABLE}; pass the variable on")
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_library_is_replaced_behind_a_link_and_depends_on_no_libc() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |file: &str| root.path().join(file);
+        crate::home::write_file(&path("opt/placeholder"), "\x7fELF").unwrap();
+        crate::home::write_file(&path("lib/libvoidstar.so"), "no library").unwrap();
+        fs::create_dir_all(path("usr/lib")).unwrap();
+        std::os::unix::fs::symlink("/opt/placeholder", path("usr/lib/libvoidstar.so")).unwrap();
+        assert!(find_loss(root.path(), root.path()).is_some());
+        replace(root.path(), "").unwrap();
+        assert_eq!(find_loss(root.path(), root.path()), None);
+        assert_eq!(fs::read(path("lib/libvoidstar.so")).unwrap(), b"no library");
+        assert!(!String::from_utf8_lossy(REPLACEMENT).contains("libc.so"));
+    }
+}

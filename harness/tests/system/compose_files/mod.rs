@@ -1,5 +1,6 @@
 //! Tests Compose files as targets. `docker::probe` compares what containers see with Docker.
 
+mod antithesis;
 mod life_cycle;
 mod plans;
 mod secrets;

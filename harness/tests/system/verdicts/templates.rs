@@ -71,6 +71,16 @@ fn one_setup_runs_and_every_report_names_the_other() {
 }
 
 #[test]
+fn commands_that_were_never_drawn_run_before_the_final_checks() {
+    let workspace = template(&[("finally_a", "set -- ran-*; test $# = 12")]);
+    for number in 0..12 {
+        workspace
+            .script(&format!("good.template/serial_driver_{number}"), &format!(": >ran-{number}"));
+    }
+    workspace.schism("run good.yaml", 0);
+}
+
+#[test]
 fn serial_drivers_of_different_clients_do_not_overlap() {
     let workspace = template(&[("serial_driver_a", "mkdir busy && sleep 0.2 && rmdir busy")]);
     edit_suite(&workspace, "clients: 1\n    rate: 20", "clients: 4");
@@ -93,12 +103,12 @@ fn an_assertion_of_a_process_that_the_setup_has_left_running_counts() {
 
 #[test]
 #[ignore = "slow tier"]
-fn a_final_check_is_skipped_after_a_driver_was_stopped() {
+fn a_failed_final_check_is_inconclusive_after_a_driver_was_stopped() {
     let driver = "if mkdir half-done; then sleep 600; fi";
     let workspace = template(&[("parallel_driver_test", driver), ("finally_test", "false")]);
     edit_suite(&workspace, "good.template", "good.template, seconds: 2");
     edit_suite(&workspace, "warm-up: 200ms", "warm-up: 5s");
-    assert_has(&workspace.schism("run good.yaml", 0).out, "final checks that were skipped");
+    assert_has(&workspace.schism("run good.yaml", 2).out, "halfway");
 }
 
 #[test]
