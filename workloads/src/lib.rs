@@ -74,7 +74,7 @@ pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
 pub use foreign::command::BrokenClient;
-pub use foreign::{Speaks, Standing};
+pub use foreign::{Login, LoginDriver, Speaks, Standing};
 pub use generator::{Generator, Invocation};
 pub use mv_register::MvRegisterOptions;
 pub use operation_kind::OperationKind;

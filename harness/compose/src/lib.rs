@@ -12,8 +12,10 @@ mod launch;
 mod options;
 mod project;
 mod secret_sources;
+mod setting;
 pub mod survey;
 
 pub use launch::Service;
 pub use options::{Compose, Options};
 pub use project::{Condition, Container, Kind, Project, Restart, Role};
+pub use setting::Setting;

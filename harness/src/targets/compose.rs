@@ -200,7 +200,8 @@ impl Target for ComposeTarget {
     }
 
     fn check_prerequisites(&self) -> Result<()> {
-        self.project.open_images()
+        self.project.open_images()?;
+        self.definition.check_prerequisites()
     }
 
     fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {

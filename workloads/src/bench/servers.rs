@@ -26,7 +26,7 @@ use super::{Pipeline, Response};
 use crate::etcd::{CallError, EtcdClient, Reads};
 use crate::foreign::postgres;
 use crate::promise::Datatype;
-use crate::{Client, Completion, Connector, Invocation, Speaks};
+use crate::{Client, Completion, Connector, Invocation, Login, Speaks};
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS schism_bench (key bytea PRIMARY KEY, value bytea)";
 const GET: &str = "SELECT value FROM schism_bench WHERE key = $1";
@@ -70,7 +70,12 @@ impl Protocol {
     /// Creates what the server needs before it can store records.
     pub async fn prepare(&self, server: SocketAddr) -> io::Result<()> {
         let Protocol::Postgres = self else { return Ok(()) };
-        postgres::open(server).await?.0.batch_execute(CREATE).await.map_err(io::Error::other)
+        postgres::open(server, &Login::default())
+            .await?
+            .0
+            .batch_execute(CREATE)
+            .await
+            .map_err(io::Error::other)
     }
 
     /// Opens a connection. `timeout` is that of each request, for clients that must know it.
@@ -95,7 +100,7 @@ impl Protocol {
                 calls(move |call| call_etcd(client.clone(), reads, call))
             }
             Protocol::Postgres => {
-                let (client, _) = postgres::open(server).await?;
+                let (client, _) = postgres::open(server, &Login::default()).await?;
                 let prepared = tokio::try_join!(
                     client.prepare(GET),
                     client.prepare(PUT),

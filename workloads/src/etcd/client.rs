@@ -6,9 +6,11 @@ use bytes::Bytes;
 
 use super::grpc::{CallError, Grpc};
 use super::messages::{
-    Answered, Compare, DeleteRequest, Pair, PutRequest, RangeRequest, RangeResponse, Request,
-    RequestKind, StatusRequest, StatusResponse, TxnRequest, TxnResponse,
+    Answered, AuthenticateRequest, AuthenticateResponse, Compare, DeleteRequest, Pair, PutRequest,
+    RangeRequest, RangeResponse, Request, RequestKind, StatusRequest, StatusResponse, TxnRequest,
+    TxnResponse,
 };
+use crate::Login;
 
 /// The operator "greater than" of a condition.
 const GREATER: i32 = 1;
@@ -51,6 +53,26 @@ impl EtcdClient {
     /// Connects to the member at `address`.
     pub async fn connect(address: SocketAddr) -> Result<EtcdClient, CallError> {
         Ok(EtcdClient(Grpc::connect(address).await?))
+    }
+
+    /// Connects, and authenticates if `login` has a password.
+    pub(crate) async fn log_in(
+        address: SocketAddr,
+        login: &Login,
+    ) -> Result<EtcdClient, CallError> {
+        let mut grpc = Grpc::connect(address).await?;
+        if let Some(password) = login.password.clone() {
+            let name = login.user.as_deref().unwrap_or("root").to_owned();
+            let request = AuthenticateRequest { name, password };
+            match grpc.call("/etcdserverpb.Auth/Authenticate", &request).await {
+                Ok(AuthenticateResponse { token }) => grpc.token = Some(token),
+                // A `setup` may enable it later.
+                Err(CallError::Refused { message, .. })
+                    if message.contains("authentication is not enabled") => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(EtcdClient(grpc))
     }
 
     /// Returns a key.

@@ -43,6 +43,14 @@ pub enum CallError {
     Garbled(String),
 }
 
+impl CallError {
+    /// Whether the call lacked a token, or its token is no longer valid.
+    pub(crate) fn needs_login(&self) -> bool {
+        let causes = ["user name is empty", "invalid auth token", "revision of auth store is old"];
+        matches!(self, CallError::Refused { message, .. } if causes.iter().any(|it| message.contains(it)))
+    }
+}
+
 type Result<T> = std::result::Result<T, CallError>;
 
 #[expect(clippy::needless_pass_by_value, reason = "the signature that `map_err` needs")]
@@ -65,6 +73,8 @@ fn garbled(error: impl ToString) -> CallError {
 pub(super) struct Grpc {
     requests: SendRequest<Bytes>,
     address: SocketAddr,
+    /// The token of a login, which each call carries.
+    pub(super) token: Option<String>,
 }
 
 impl Grpc {
@@ -75,7 +85,7 @@ impl Grpc {
         let (requests, connection) = client::handshake(stream).await.map_err(unsent)?;
         // The task ends when `requests` is dropped. Its errors are also returned by the calls.
         tokio::spawn(async { drop(connection.await) });
-        Ok(Grpc { requests, address })
+        Ok(Grpc { requests, address, token: None })
     }
 
     /// Calls `/service/method`, and returns the reply.
@@ -105,7 +115,11 @@ impl Grpc {
         message: Bytes,
         is_last: bool,
     ) -> Result<(http::Response<RecvStream>, h2::SendStream<Bytes>)> {
-        let request = Request::post(format!("http://{}{method}", self.address))
+        let mut request = Request::post(format!("http://{}{method}", self.address));
+        if let Some(token) = &self.token {
+            request = request.header("token", token);
+        }
+        let request = request
             .header("content-type", "application/grpc")
             .header("te", "trailers")
             .body(())

@@ -11,6 +11,20 @@ pub(super) struct PutRequest {
     pub(super) value: Bytes,
 }
 
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct AuthenticateRequest {
+    #[prost(string, tag = "1")]
+    pub(super) name: String,
+    #[prost(string, tag = "2")]
+    pub(super) password: String,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct AuthenticateResponse {
+    #[prost(string, tag = "2")]
+    pub(super) token: String,
+}
+
 /// A reply whose fields are not used.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Answered {}

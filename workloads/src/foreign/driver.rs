@@ -13,7 +13,7 @@ use super::redis_cluster::ClusterConnector;
 use super::s3::S3Connector;
 use super::transactions::TransactionConnector;
 use crate::etcd::Reads;
-use crate::{Connector, Datatype, Driver, Operations, Speaks, bundled};
+use crate::{Connector, Datatype, Driver, Login, LoginDriver, Operations, Speaks, bundled};
 
 impl Driver for Speaks {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
@@ -47,35 +47,59 @@ impl Driver for Speaks {
     }
 
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
+        self.with_login(Login::default()).connector(operations)
+    }
+}
+
+impl Driver for LoginDriver {
+    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
+        self.protocol.supports(datatype, f)
+    }
+
+    fn is_direct(&self) -> bool {
+        self.protocol.is_direct()
+    }
+
+    fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
         let Operations { datatype, options, replica_reads, .. } = *operations;
+        let login = self.login.clone();
         if datatype == Datatype::Transactional {
-            let command = match self {
-                Speaks::Command(words) => Some(CommandConnector::new(words, datatype)),
+            let command = match &self.protocol {
+                Speaks::Command(words) => {
+                    Some(CommandConnector::new(words, datatype, login.clone()))
+                }
                 _ => None,
             };
+            let server = self.protocol.clone();
             return Arc::new(TransactionConnector {
-                server: self.clone(),
+                server,
+                login,
                 command,
                 options,
                 replica_reads,
             });
         }
         let has_sets = datatype == Datatype::Set;
-        let etcd = |reads, conditions| Arc::new(EtcdConnector { datatype, reads, conditions });
-        let postgres = |is_impatient| Arc::new(PostgresConnector { has_sets, is_impatient });
-        match self {
+        let etcd = |login, reads, conditions| {
+            Arc::new(EtcdConnector { login, datatype, reads, conditions })
+        };
+        let postgres =
+            |login, is_impatient| Arc::new(PostgresConnector { login, has_sets, is_impatient });
+        match &self.protocol {
             Speaks::Schism => bundled::connector(operations),
-            Speaks::Redis => Arc::new(RedisConnector { has_sets, waits: false }),
-            Speaks::RedisWait => Arc::new(RedisConnector { has_sets, waits: true }),
-            Speaks::RedisCluster => Arc::new(ClusterConnector { has_sets }),
-            Speaks::Nats => Arc::new(NatsConnector),
-            Speaks::S3 => Arc::new(S3Connector { has_sets, long_values: options.long_values }),
-            Speaks::Etcd => etcd(Reads::Linearizable, 0),
-            Speaks::EtcdSerializable => etcd(Reads::Serializable, 0),
-            Speaks::EtcdTransactions => etcd(Reads::Linearizable, CONDITIONS),
-            Speaks::Postgres => postgres(false),
-            Speaks::PostgresImpatient => postgres(true),
-            Speaks::Command(words) => Arc::new(CommandConnector::new(words, datatype)),
+            Speaks::Redis => Arc::new(RedisConnector { login, has_sets, waits: false }),
+            Speaks::RedisWait => Arc::new(RedisConnector { login, has_sets, waits: true }),
+            Speaks::RedisCluster => Arc::new(ClusterConnector { login, has_sets }),
+            Speaks::Nats => Arc::new(NatsConnector { login }),
+            Speaks::S3 => {
+                Arc::new(S3Connector { login, has_sets, long_values: options.long_values })
+            }
+            Speaks::Etcd => etcd(login, Reads::Linearizable, 0),
+            Speaks::EtcdSerializable => etcd(login, Reads::Serializable, 0),
+            Speaks::EtcdTransactions => etcd(login, Reads::Linearizable, CONDITIONS),
+            Speaks::Postgres => postgres(login, false),
+            Speaks::PostgresImpatient => postgres(login, true),
+            Speaks::Command(words) => Arc::new(CommandConnector::new(words, datatype, login)),
         }
     }
 }

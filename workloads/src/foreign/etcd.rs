@@ -17,7 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use checker::{Function, Value};
 
-use super::{Standing, definite};
+use super::{Login, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
@@ -28,6 +28,7 @@ use crate::trouble::unanswered;
 
 /// Opens clients of etcd.
 pub(super) struct EtcdConnector {
+    pub(super) login: Login,
     pub(super) datatype: Datatype,
     /// From where members answer reads.
     pub(super) reads: Reads,
@@ -54,9 +55,10 @@ impl Connector for EtcdConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let etcd = tokio::time::timeout(timeout, EtcdClient::connect(address)).await?;
+            let etcd =
+                tokio::time::timeout(timeout, EtcdClient::log_in(address, &self.login)).await?;
             let etcd = etcd.map_err(std::io::Error::other)?;
-            let EtcdConnector { datatype, reads, conditions } = *self;
+            let EtcdConnector { datatype, reads, conditions, .. } = *self;
             let client = KeyClient { etcd, datatype, reads, conditions, timeout, is_usable: true };
             Ok(Box::new(client) as Box<dyn Client>)
         })
@@ -74,7 +76,8 @@ impl Client for KeyClient {
                     return Completion::Ok(value, version);
                 }
                 Ok(Err(error)) => {
-                    self.is_usable = matches!(error, CallError::Refused { .. });
+                    self.is_usable =
+                        matches!(error, CallError::Refused { .. }) && !error.needs_login();
                     error
                 }
                 Err(_) => CallError::Lost("no reply in time".to_owned()),
@@ -161,13 +164,25 @@ impl KeyClient {
 }
 
 /// Returns whether a member leads, and the revision of its copy.
-pub(super) async fn standing(member: SocketAddr) -> std::io::Result<Standing> {
-    let asked = async { EtcdClient::connect(member).await?.standing().await };
+pub(super) async fn standing(member: SocketAddr, login: &Login) -> std::io::Result<Standing> {
+    let asked = async {
+        // A login is slow and needs a quorum, and only some releases demand one for this request.
+        match EtcdClient::connect(member).await?.standing().await {
+            Err(error) if error.needs_login() => {
+                EtcdClient::log_in(member, login).await?.standing().await
+            }
+            result => result,
+        }
+    };
     let (leads, revision) = asked.await.map_err(std::io::Error::other)?;
     Ok(Standing::at(leads, revision.cast_unsigned()))
 }
 
 /// Returns once a member has applied all that the cluster had committed.
-pub(super) async fn read_index(member: SocketAddr) -> Result<(), CallError> {
-    EtcdClient::connect(member).await?.get(&"health".into(), Reads::Linearizable).await.map(drop)
+pub(super) async fn read_index(member: SocketAddr, login: &Login) -> Result<(), CallError> {
+    EtcdClient::log_in(member, login)
+        .await?
+        .get(&"health".into(), Reads::Linearizable)
+        .await
+        .map(drop)
 }

@@ -11,6 +11,7 @@ pub mod command;
 mod definite;
 mod driver;
 mod etcd;
+mod login;
 mod nats;
 pub(crate) mod postgres;
 mod redis;
@@ -23,7 +24,8 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
+
+pub use self::login::{Login, LoginDriver};
 
 /// The first word of the error that tells checkers that a node has no replica of a key.
 const NOT_REPLICA: &str = "NOTREPLICA";
@@ -86,6 +88,11 @@ impl Standing {
 }
 
 impl Speaks {
+    /// Returns these clients with an account.
+    pub fn with_login(&self, login: Login) -> LoginDriver {
+        LoginDriver { protocol: self.clone(), login }
+    }
+
     /// Whether [`Speaks::standing`] can tell a server's role and progress.
     pub fn has_standing(&self) -> bool {
         !matches!(self, Speaks::Schism | Speaks::Command(_) | Speaks::S3)
@@ -97,19 +104,7 @@ impl Speaks {
         server: SocketAddr,
         timeout: Duration,
     ) -> std::io::Result<Option<Standing>> {
-        let asked = async {
-            Ok(Some(match self {
-                Speaks::Redis | Speaks::RedisWait => redis::standing(server, timeout).await?,
-                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions => {
-                    etcd::standing(server).await?
-                }
-                Speaks::RedisCluster => redis_cluster::standing(server, timeout).await?,
-                Speaks::Postgres | Speaks::PostgresImpatient => postgres::standing(server).await?,
-                Speaks::Nats => nats::standing(server).await?,
-                Speaks::Schism | Speaks::Command(_) | Speaks::S3 => return Ok(None),
-            }))
-        };
-        tokio::time::timeout(timeout, asked).await?
+        self.with_login(Login::default()).standing(server, timeout).await
     }
 
     /// Returns a server's standing with the progress of its own replica. For NATS this takes more
@@ -119,10 +114,7 @@ impl Speaks {
         server: SocketAddr,
         timeout: Duration,
     ) -> std::io::Result<Option<Standing>> {
-        if *self != Speaks::Nats {
-            return self.standing(server, timeout).await;
-        }
-        tokio::time::timeout(timeout, nats::replica_standing(server, timeout)).await?.map(Some)
+        self.with_login(Login::default()).replica_standing(server, timeout).await
     }
 
     /// Returns the clients, these among them, that make other requests and are promised the same.
@@ -153,37 +145,23 @@ impl Speaks {
 
     /// Returns an error unless a server accepts clients.
     pub async fn greet(&self, server: SocketAddr) -> std::io::Result<()> {
-        match self {
-            // It accepts connections long before it answers.
-            Speaks::Postgres | Speaks::PostgresImpatient => {
-                postgres::standing(server).await.map(drop)
-            }
-            _ => TcpStream::connect(server).await.map(drop),
-        }
+        self.with_login(Login::default()).greet(server).await
     }
 
     /// Whether a server proves by a linearizable read that it is up to date. Only etcd can. Its health
     /// check fails during an alarm, such as a full quota, although the member works.
     pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
-        matches!(self, Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions)
-            && matches!(tokio::time::timeout(timeout, etcd::read_index(server)).await, Ok(Ok(())))
+        self.with_login(Login::default()).is_up_to_date(server, timeout).await
     }
 
     /// Prepares a new cluster for clients, where these need more than its data directories.
     pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> std::io::Result<()> {
-        match self {
-            Speaks::Nats => nats::prepare(server, self.replicas(nodes)).await,
-            Speaks::S3 => s3::prepare(server).await,
-            _ => Ok(()),
-        }
+        self.with_login(Login::default()).prepare(server, nodes).await
     }
 
     /// Returns why a server cannot compare-and-set, where the protocol makes that optional.
     /// *Requires* a prepared cluster without faults.
     pub async fn probe_cas(&self, server: SocketAddr) -> std::io::Result<Option<&'static str>> {
-        match self {
-            Speaks::S3 => s3::probe_cas(server).await,
-            _ => Ok(None),
-        }
+        self.with_login(Login::default()).probe_cas(server).await
     }
 }

@@ -8,10 +8,8 @@
 //! | `delete` | `DELETE` | |
 //! | `read-replica` | as `read`, of the server's own copy | the same |
 //!
-//! Each operation is a transaction of its own. Clients use the primary, also for reads. They are the
-//! user `schism`, without a password, in the database `postgres`, which has the tables
-//! `register (key text primary key, value bigint)` and
-//! `element (key text, value bigint, primary key (key, value))`.
+//! Each operation is a transaction of its own. Clients use the primary, also for reads. By default they
+//! are the user `schism`, without a password, in the database `postgres`.
 //!
 //! A commit that waits for replicas and is cancelled succeeds all the same, with a warning that it may
 //! not have been replicated. Most drivers do not show such warnings; `postgres-impatient` clients do
@@ -29,10 +27,12 @@ use std::time::Duration;
 use checker::{Function, Value};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, timeout_at};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Row};
 
-use super::{Standing, definite};
+use super::login::LOGIN_HINT;
+use super::{Login, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::generator::Invocation;
 use crate::trouble::{is_read, unanswered};
@@ -51,9 +51,22 @@ pub(super) const NOT_REPLICATED: &str = "committed, but perhaps not replicated";
 /// Code of the error of a write on a replica.
 const READ_ONLY: &str = "25006";
 
+/// Each table, and the rest of the statements that create it.
+const TABLES: [(&str, &str); 5] = [
+    ("register", "(key text PRIMARY KEY, value bigint)"),
+    ("element", "(key text, value bigint, PRIMARY KEY (key, value))"),
+    ("txn_register", "(db text, key bigint, value bigint, PRIMARY KEY (db, key))"),
+    ("txn_list", "(db text, key bigint, value bigint[], PRIMARY KEY (db, key))"),
+    (
+        "txn_row",
+        "(db text, key bigint, value bigint, PRIMARY KEY (key, db)); CREATE INDEX ON txn_row (value, db)",
+    ),
+];
+
 /// Opens clients of PostgreSQL.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct PostgresConnector {
+    pub(super) login: Login,
     /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
     /// Whether clients cancel a write after half of their timeout.
@@ -101,13 +114,13 @@ impl Connector for PostgresConnector {
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
             let opened = async {
-                let (client, is_warned) = open(address).await?;
+                let (client, is_warned) = open(address, &self.login).await?;
                 client.batch_execute(SHOW_WARNINGS).await.map_err(io::Error::other)?;
                 let standing = ask_standing(&client).await?;
                 Ok::<_, io::Error>((client, is_warned, standing.leads))
             };
             let (client, is_warned, is_primary) = tokio::time::timeout(timeout, opened).await??;
-            let (kind, next) = (*self, Next::Here);
+            let (kind, next) = (self.clone(), Next::Here);
             let client = PostgresClient { client, kind, timeout, is_primary, is_warned, next };
             Ok(Box::new(client) as Box<dyn Client>)
         })
@@ -241,13 +254,52 @@ pub(crate) fn told(error: &tokio_postgres::Error) -> String {
 /// replicated.
 pub(crate) async fn open(
     server: SocketAddr,
+    login: &Login,
 ) -> io::Result<(tokio_postgres::Client, Arc<AtomicBool>)> {
     let mut config = Config::new();
-    config.host(server.ip().to_string()).port(server.port()).user(USER).dbname(DATABASE);
-    let (client, connection) = config.connect(NoTls).await.map_err(io::Error::other)?;
+    config.host(server.ip().to_string()).port(server.port());
+    config.user(login.user.as_deref().unwrap_or(USER));
+    config.dbname(login.database.as_deref().unwrap_or(DATABASE));
+    // With an empty password the server explains its refusal, which the driver does not.
+    config.password(login.password.as_deref().unwrap_or_default());
+    let (client, connection) =
+        config.connect(NoTls).await.map_err(|error| match error.code().map(SqlState::code) {
+            // An invalid authorization, password or database name.
+            Some("28000" | "28P01" | "3D000") => {
+                io::Error::other(format!("{}; {LOGIN_HINT}", told(&error)))
+            }
+            _ => io::Error::other(error),
+        })?;
     let is_warned = Arc::new(AtomicBool::new(false));
     tokio::spawn(carry(connection, Arc::clone(&is_warned)));
     Ok((client, is_warned))
+}
+
+/// Creates the missing tables, which only a primary can.
+pub(super) async fn create_tables(server: SocketAddr, login: &Login) -> io::Result<()> {
+    let failed = |error: tokio_postgres::Error| {
+        io::Error::other(format!("failed to create the tables: {}", told(&error)))
+    };
+    let (client, _) = open(server, login).await?;
+    // The tables must be durable whatever the server's setting, and need not wait for replicas.
+    client.batch_execute("SET synchronous_commit = local").await.map_err(failed)?;
+    let mut missing = Vec::new();
+    for (name, definition) in TABLES {
+        let query = format!("SELECT WHERE to_regclass('{name}') IS NOT NULL");
+        if client.query_typed(&query, &[]).await.map_err(failed)?.is_empty() {
+            missing.push(format!("CREATE TABLE {name} {definition}"));
+        }
+    }
+    match client.batch_execute(&missing.join("; ")).await {
+        // A `setup` may have created only the tables of its workloads, for an account without that right.
+        Err(error)
+            if missing.len() < TABLES.len()
+                && error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE) =>
+        {
+            Ok(())
+        }
+        result => result.map_err(failed),
+    }
 }
 
 /// Carries messages until the connection ends. A warning arrives before the answer it belongs to.
@@ -266,8 +318,8 @@ where
 }
 
 /// Returns whether a server is the primary, and how far its copy has got.
-pub(super) async fn standing(server: SocketAddr) -> io::Result<Standing> {
-    ask_standing(&open(server).await?.0).await
+pub(super) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
+    ask_standing(&open(server, login).await?.0).await
 }
 
 async fn ask_standing(client: &tokio_postgres::Client) -> io::Result<Standing> {

@@ -19,7 +19,8 @@ use std::time::Duration;
 use checker::{Function, Value};
 use store::client::resp::Reply;
 
-use super::{Standing, definite};
+use super::login::LOGIN_HINT;
+use super::{Login, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
@@ -40,6 +41,7 @@ const CAS_SCRIPT: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0
 
 /// Opens clients of Redis.
 pub(super) struct RedisConnector {
+    pub(super) login: Login,
     /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
     /// Whether a write waits until a replica has it.
@@ -63,7 +65,7 @@ impl Connector for RedisConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let mut connection = Connection::open(address, timeout).await?;
+            let mut connection = open(address, &self.login, timeout).await?;
             let role = connection.request(&["ROLE"]).await;
             let is_primary = is_primary(&role.map_err(|error| {
                 std::io::Error::new(std::io::ErrorKind::ConnectionRefused, error.to_string())
@@ -143,6 +145,36 @@ impl RedisClient {
     }
 }
 
+/// Connects, logs in and selects the database.
+pub(super) async fn open(
+    server: SocketAddr,
+    login: &Login,
+    timeout: Duration,
+) -> std::io::Result<Connection> {
+    let failed = |error: Trouble| match error {
+        Trouble::Refused(text) => std::io::Error::other(format!("{text}; {LOGIN_HINT}")),
+        other => std::io::Error::other(other.to_string()),
+    };
+    let mut connection = Connection::open(server, timeout).await?;
+    if login.user.is_some() || login.password.is_some() {
+        // Releases before 6.0 take no user.
+        let mut request = vec!["AUTH"];
+        request.extend(login.user.as_deref());
+        request.push(login.password.as_deref().unwrap_or_default());
+        match connection.request(&request).await {
+            // The official image ignores `REDIS_PASSWORD`, so a file may set a password that no server has.
+            Err(Trouble::Refused(text))
+                if text.contains("without any password configured")
+                    || text.contains("no password is set") => {}
+            result => drop(result.map_err(failed)?),
+        }
+    }
+    if let Some(number) = login.database.as_deref() {
+        connection.request(&["SELECT", number]).await.map_err(failed)?;
+    }
+    Ok(connection)
+}
+
 /// Carries out one operation on the server behind `connection`.
 pub(super) async fn carry_out(
     connection: &mut Connection,
@@ -195,8 +227,12 @@ pub(super) fn is_primary(reply: &Reply) -> bool {
 
 /// Returns whether a server is a primary, and the offset in the stream of changes up to which it has
 /// its copy. An error if it has lost its primary.
-pub(super) async fn standing(server: SocketAddr, timeout: Duration) -> std::io::Result<Standing> {
-    let mut connection = Connection::open(server, timeout).await?;
+pub(super) async fn standing(
+    server: SocketAddr,
+    login: &Login,
+    timeout: Duration,
+) -> std::io::Result<Standing> {
+    let mut connection = open(server, login, timeout).await?;
     let text = ask(&mut connection, &["INFO", "replication"]).await?;
     let field = |name: &str| field(&text, name);
     if field("master_link_status").is_some_and(|status| status != "up") {
@@ -211,6 +247,9 @@ pub(super) async fn standing(server: SocketAddr, timeout: Duration) -> std::io::
 pub(super) async fn ask(connection: &mut Connection, words: &[&str]) -> std::io::Result<String> {
     match connection.request(words).await {
         Ok(Reply::Bulk(text)) => Ok(String::from_utf8_lossy(&text).into_owned()),
+        Err(error) if error.begins_with(&["NOAUTH", "NOPERM"]) => {
+            Err(std::io::Error::other(format!("{error}; {LOGIN_HINT}")))
+        }
         other => {
             let told =
                 other.map_or_else(|trouble| trouble.to_string(), |reply| format!("{reply:?}"));

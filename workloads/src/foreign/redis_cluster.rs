@@ -14,8 +14,10 @@ use std::time::Duration;
 use checker::Function;
 use store::client::resp::Reply;
 
-use super::redis::{ask, carry_out, field, read_answer, read_request, standing as standing_of_one};
-use super::{NOT_REPLICA, Standing, definite};
+use super::redis::{
+    ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
+};
+use super::{Login, NOT_REPLICA, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
@@ -29,11 +31,13 @@ const LOST: [&str; 3] = ["CLUSTERDOWN", "LOADING", "MASTERDOWN"];
 
 /// Opens clients of Redis Cluster.
 pub(super) struct ClusterConnector {
+    pub(super) login: Login,
     /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
 }
 
 struct ClusterClient {
+    login: Login,
     home: SocketAddr,
     has_sets: bool,
     timeout: Duration,
@@ -50,11 +54,19 @@ impl Connector for ClusterConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let connections = HashMap::from([(address, Connection::open(address, timeout).await?)]);
+            let connections =
+                HashMap::from([(address, open(address, &self.login, timeout).await?)]);
             let (owners, is_elsewhere) = (HashMap::new(), false);
             let (home, has_sets) = (address, self.has_sets);
-            let client =
-                ClusterClient { home, has_sets, timeout, connections, owners, is_elsewhere };
+            let client = ClusterClient {
+                login: self.login.clone(),
+                home,
+                has_sets,
+                timeout,
+                connections,
+                owners,
+                is_elsewhere,
+            };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -116,7 +128,7 @@ impl ClusterClient {
     ) -> Result<Answer, Trouble> {
         let mut connection = match self.connections.remove(&server) {
             Some(connection) => connection,
-            None => Connection::open(server, self.timeout)
+            None => open(server, &self.login, self.timeout)
                 .await
                 .map_err(|it| Trouble::Unsent(it.kind()))?,
         };
@@ -158,8 +170,12 @@ fn owner(trouble: &Trouble) -> Option<SocketAddr> {
 
 /// Returns whether a server is a primary, and how far it and its replicas have got. An error while
 /// the cluster does not serve all keys.
-pub(super) async fn standing(server: SocketAddr, timeout: Duration) -> io::Result<Standing> {
-    let mut connection = Connection::open(server, timeout).await?;
+pub(super) async fn standing(
+    server: SocketAddr,
+    login: &Login,
+    timeout: Duration,
+) -> io::Result<Standing> {
+    let mut connection = open(server, login, timeout).await?;
     let text = ask(&mut connection, &["CLUSTER", "INFO"]).await?;
     if field(&text, "cluster_state") != Some("ok") {
         return Err(io::Error::other("the cluster does not serve all keys"));
@@ -167,7 +183,7 @@ pub(super) async fn standing(server: SocketAddr, timeout: Duration) -> io::Resul
     let text = ask(&mut connection, &["INFO", "replication"]).await?;
     let primary =
         field(&text, "master_host").map_or_else(|| server.ip().to_string(), str::to_owned);
-    Ok(Standing { group: primary, ..standing_of_one(server, timeout).await? })
+    Ok(Standing { group: primary, ..standing_of_one(server, login, timeout).await? })
 }
 
 #[cfg(test)]

@@ -148,6 +148,12 @@ impl Document {
     fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
         let suite = self.suite();
         validate_cluster(&suite)?;
+        if suite.cluster.own_target().login.is_some() {
+            return Err(Mistake::at(
+                steps!["cluster", "target", "login"],
+                "is not supported in a benchmark",
+            ));
+        }
         let speaks = suite.cluster.database().protocol().ok_or_else(|| {
             Mistake::at(
                 steps!["cluster", "target"],

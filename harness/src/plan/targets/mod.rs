@@ -16,6 +16,7 @@ pub(crate) mod inspection;
 pub(crate) mod interface;
 pub(crate) mod keyspaces;
 mod life_cycle;
+mod login;
 mod marks;
 pub mod membership;
 mod node;
@@ -37,6 +38,8 @@ pub use capability::Capability;
 pub use group::{NodeGroup, NodeKind};
 pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
 pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
+pub use group::NodeGroup;
+pub use login::LoginSpec;
 pub use marks::Sign;
 pub(crate) use marks::fatal_patterns;
 pub(crate) use node::{ContainerOptions, Shell};
@@ -145,6 +148,9 @@ pub struct Description {
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,
+    /// The user, password and database of the client.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<LoginSpec>,
     /// The operations that the client implements for each datatype, such as `queue: [enqueue, dequeue]`. Workloads
     /// that need others are refused. Empty: a subprocess client is taken to implement all.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -279,6 +285,7 @@ impl Description {
             host_names: if own.host_names.is_empty() { base.host_names } else { own.host_names },
             promote: if own.promote.is_empty() { base.promote } else { own.promote },
             client: own.client.or(base.client),
+            login: own.login.or(base.login),
             operations: if inherits_operations { base.operations } else { own.operations },
             metrics: own.metrics.or(base.metrics),
             marks: base.marks.into_iter().chain(own.marks).collect(),

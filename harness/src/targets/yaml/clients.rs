@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
-use workloads::Speaks;
+use workloads::{LoginDriver, Speaks};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
@@ -42,8 +42,15 @@ impl Definition {
     /// Returns the missing package of a built-in client that `python3` runs.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
         let Speaks::Command(words) = &self.client else { return None };
-        let is_built_in = matches!(&words[..], [python, file, ..] if python == "python3" && REFERENCE.is_match(file));
-        self.base.filter(|_| is_built_in)?.missing_driver()
+        let [python, file, ..] = &words[..] else { return None };
+        let is_built_in = python == "python3" && REFERENCE.is_match(file);
+        let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
+        crate::targets::registry::built_in(target)?.missing_driver()
+    }
+
+    /// Returns the client with its account, for the harness's own requests.
+    pub(super) fn logged_in(&self) -> LoginDriver {
+        self.client.with_login(self.login.clone().unwrap_or_default())
     }
 
     /// Returns the files to write into a node's directory.
@@ -55,8 +62,8 @@ impl Definition {
 
     /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
     /// Its command is no template otherwise, because it belongs to no node.
-    pub(crate) fn client_in(&self, home: &Path) -> Speaks {
-        let Speaks::Command(words) = &self.client else { return self.client.clone() };
+    pub(crate) fn client_in(&self, home: &Path) -> LoginDriver {
+        let Speaks::Command(words) = &self.client else { return self.logged_in() };
         let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
@@ -65,5 +72,6 @@ impl Definition {
         Speaks::Command(
             words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned()).collect(),
         )
+        .with_login(self.login.clone().unwrap_or_default())
     }
 }

@@ -51,6 +51,7 @@ impl Description {
         let definition = Definition {
             name,
             client,
+            login: Ok(workloads::Login::default()),
             base: None,
             description: self.over(base),
             by_role: Vec::new(),

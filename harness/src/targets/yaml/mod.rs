@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
 use tokio::net::TcpStream;
-use workloads::{BoxFuture, Driver, Speaks, Standing};
+use workloads::{BoxFuture, Driver, Login, Speaks, Standing};
 
 pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
@@ -72,6 +72,8 @@ impl BuiltIn {
 pub(crate) struct Definition {
     name: String,
     client: Speaks,
+    /// An error stops only a run, because checking a history needs no password.
+    login: Result<Login, String>,
     base: Option<BuiltIn>,
     description: Description,
     /// The complete description of each role.
@@ -116,7 +118,8 @@ impl Definition {
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
-        Ok(Definition { name, client, base, description, by_role })
+        let login = description.login.clone().unwrap_or_default().resolve(own.compose.as_ref());
+        Ok(Definition { name, client, login, base, description, by_role })
     }
 
     fn has_subprocess_client(&self) -> bool {
@@ -145,7 +148,7 @@ impl Definition {
             None if !node.group().serves_clients => {
                 TcpStream::connect(node.address).await.map(drop).with_context(failed)
             }
-            None => self.client.greet(node.address).await.with_context(failed),
+            None => self.logged_in().greet(node.address).await.with_context(failed),
             Some(check) => self.passes(node, "ready", check).await,
         }
     }
@@ -168,7 +171,7 @@ impl Target for Definition {
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        self.restrict(self.client.clone())
+        self.restrict(self.logged_in())
     }
 
     fn driver_with(&self, node: &NodeContext) -> Arc<dyn Driver> {
@@ -192,6 +195,7 @@ impl Target for Definition {
     }
 
     fn check_prerequisites(&self) -> Result<()> {
+        self.login.clone().map_err(anyhow::Error::msg)?;
         let Some(package) = self.missing_driver() else { return Ok(()) };
         anyhow::bail!("the client needs python3 with {package}: pip install {package}")
     }
@@ -309,11 +313,11 @@ impl Target for Definition {
                 return self.ready(node, timeout).await.map(|()| ReplicaState::default());
             }
             if let Err(error) = self.ready(node, timeout).await
-                && !self.client.is_up_to_date(node.address, timeout).await
+                && !self.logged_in().is_up_to_date(node.address, timeout).await
             {
                 return Err(error);
             }
-            let replica = self.client.replica_standing(node.address, timeout).await?;
+            let replica = self.logged_in().replica_standing(node.address, timeout).await?;
             let position = replica.as_ref().map(|it| it.received);
             let digests = replica.into_iter().map(|it| (it.group, it.progress)).collect();
             Ok(ReplicaState { busy: None, digests, position })
@@ -327,7 +331,7 @@ impl Target for Definition {
     ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
             let standing = if node.group().serves_clients {
-                self.client.standing(node.address, timeout).await?.unwrap_or_default()
+                self.logged_in().standing(node.address, timeout).await?.unwrap_or_default()
             } else {
                 Standing::default()
             };

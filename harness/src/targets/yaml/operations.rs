@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function;
-use workloads::{Connector, Datatype, Driver, Operations, Speaks};
+use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::Definition;
 use crate::plan::suite::{Mistake, steps};
@@ -34,7 +34,7 @@ pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(),
 }
 
 impl Definition {
-    pub(super) fn restrict(&self, client: Speaks) -> Arc<dyn Driver> {
+    pub(super) fn restrict(&self, client: LoginDriver) -> Arc<dyn Driver> {
         let operations = self.description.operations.clone();
         if operations.is_empty() {
             Arc::new(client)
@@ -45,7 +45,7 @@ impl Definition {
 }
 
 struct Restricted {
-    client: Speaks,
+    client: LoginDriver,
     operations: BTreeMap<String, Vec<String>>,
 }
 

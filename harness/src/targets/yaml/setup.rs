@@ -109,7 +109,8 @@ impl Definition {
         // NATS ignores requests until it has a metadata leader, so early attempts must be short.
         let mut attempt_timeout = Duration::from_secs(1);
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
-            let prepared = self.client.prepare(*address, nodes.len());
+            let client = self.logged_in();
+            let prepared = client.prepare(*address, nodes.len());
             match timeout(attempt_timeout, prepared).await {
                 Ok(Ok(())) => break,
                 Ok(Err(error)) => reason = format!("{name}: {error}"),
@@ -137,7 +138,7 @@ impl Definition {
         let deadline = Instant::now() + limit;
         let mut reason = "no node answered".to_owned();
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
-            match timeout_at(deadline, self.client.probe_cas(*address)).await {
+            match timeout_at(deadline, self.logged_in().probe_cas(*address)).await {
                 Ok(Ok(None)) => break,
                 Ok(Ok(Some(defect))) => bail!(
                     "`{}` needs conditional writes, which {name} lacks: {defect}. Use the workload \

@@ -35,6 +35,7 @@ use serde_json::{Value as Json, json};
 pub(super) use self::message::Reply;
 use self::process::Process;
 use self::shared::{Mode, Program, SharedConnection, SharedProcess};
+use super::Login;
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
@@ -69,6 +70,7 @@ impl BrokenClient {
 pub(super) struct CommandConnector {
     program: Arc<Program>,
     datatype: Datatype,
+    login: Login,
 }
 
 pub(super) struct CommandClient {
@@ -119,8 +121,8 @@ impl Connector for CommandConnector {
 }
 
 impl CommandConnector {
-    pub(super) fn new(words: &[String], datatype: Datatype) -> CommandConnector {
-        CommandConnector { program: Program::of(words), datatype }
+    pub(super) fn new(words: &[String], datatype: Datatype, login: Login) -> CommandConnector {
+        CommandConnector { program: Program::of(words), datatype, login }
     }
 
     pub(super) async fn open(
@@ -156,7 +158,13 @@ impl CommandConnector {
         };
         // Only the first connection keeps the lock, so that later ones start side by side.
         let undecided = matches!(*mode, Mode::Unknown).then_some(mode);
-        let fields = json!({"node": node, "timeout_ms": timeout.as_millis() as u64});
+        let mut fields = json!({"node": node, "timeout_ms": timeout.as_millis() as u64});
+        let Login { user, password, database } = &self.login;
+        for (name, part) in [("user", user), ("password", password), ("database", database)] {
+            if let Some(part) = part {
+                fields["login"][name] = json!(part);
+            }
+        }
         let reply = channel.request("init", fields, timeout).await;
         let Some(mut mode) = undecided else { return Ok((channel, reply?)) };
         *mode = Mode::ProcessPerConnection;

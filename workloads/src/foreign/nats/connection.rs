@@ -14,6 +14,8 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
+use crate::Login;
+
 pub(super) struct Connection {
     stream: BufReader<TcpStream>,
     /// Name of the server.
@@ -86,7 +88,7 @@ struct ServerInfo {
 }
 
 impl Connection {
-    pub(super) async fn open(server: SocketAddr) -> io::Result<Connection> {
+    pub(super) async fn open(server: SocketAddr, login: &Login) -> io::Result<Connection> {
         let mut stream = BufReader::new(TcpStream::connect(server).await?);
         stream.get_ref().set_nodelay(true)?;
         let mut line = String::new();
@@ -96,7 +98,13 @@ impl Connection {
         })?;
         let ServerInfo { server_name, server_id, client_id } = serde_json::from_str(info)?;
         let inbox = format!("_INBOX.{server_id}-{client_id}");
-        let options = json!({ "verbose": false, "headers": true, "no_responders": true });
+        let mut options = json!({ "verbose": false, "headers": true, "no_responders": true });
+        if let Some(user) = &login.user {
+            options["user"] = json!(user);
+            options["pass"] = json!(login.password);
+        } else if let Some(token) = &login.password {
+            options["auth_token"] = json!(token);
+        }
         stream.write_all(format!("CONNECT {options}\r\nSUB {inbox}.* 1\r\n").as_bytes()).await?;
         Ok(Connection { stream, server: server_name, inbox, last: 0 })
     }

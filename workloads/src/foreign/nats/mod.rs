@@ -28,7 +28,7 @@ use std::{io, iter};
 
 use checker::{Function, Value};
 
-use super::{NOT_REPLICA, Standing, definite};
+use super::{Login, NOT_REPLICA, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::generator::Invocation;
@@ -43,7 +43,9 @@ pub(super) const REPLICAS_MAX: usize = 5;
 const POLL_RECORDS: usize = 8;
 
 /// Opens clients of NATS JetStream.
-pub(super) struct NatsConnector;
+pub(super) struct NatsConnector {
+    pub(super) login: Login,
+}
 
 struct NatsClient {
     connection: Connection,
@@ -58,7 +60,8 @@ impl Connector for NatsConnector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let connection = tokio::time::timeout(timeout, Connection::open(address)).await??;
+            let connection =
+                tokio::time::timeout(timeout, Connection::open(address, &self.login)).await??;
             let client = NatsClient { connection, timeout, is_usable: true };
             Ok(Box::new(client) as Box<dyn Client>)
         })
@@ -157,14 +160,16 @@ fn elements<'a>(subjects: impl Iterator<Item = &'a String>) -> Value {
 }
 
 /// Creates the stream.
-pub(super) async fn prepare(server: SocketAddr, replicas: usize) -> io::Result<()> {
-    stream::create(&mut Connection::open(server).await?, replicas).await.map_err(io::Error::other)
+pub(super) async fn prepare(server: SocketAddr, login: &Login, replicas: usize) -> io::Result<()> {
+    stream::create(&mut Connection::open(server, login).await?, replicas)
+        .await
+        .map_err(io::Error::other)
 }
 
 /// Returns whether a server leads the stream, and the leader's last sequence number. Fails if the
 /// leader knows that the server's replica has not caught up.
-pub(super) async fn standing(server: SocketAddr) -> io::Result<Standing> {
-    let mut connection = Connection::open(server).await?;
+pub(super) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
+    let mut connection = Connection::open(server, login).await?;
     let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
         return Ok(Standing::default());
     };
@@ -180,9 +185,10 @@ pub(super) async fn standing(server: SocketAddr) -> io::Result<Standing> {
 /// and has yet to fetch the messages of a snapshot.
 pub(super) async fn replica_standing(
     server: SocketAddr,
+    login: &Login,
     timeout: Duration,
 ) -> io::Result<Standing> {
-    let mut connection = Connection::open(server).await?;
+    let mut connection = Connection::open(server, login).await?;
     let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
         return Ok(Standing::default());
     };

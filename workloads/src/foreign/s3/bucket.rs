@@ -15,12 +15,13 @@ use jiff::Timestamp;
 use tokio::net::TcpStream;
 
 use super::signature::{Credentials, encode};
+use crate::Login;
 use crate::client::BoxFuture;
 
 const BUCKET: &str = "schism";
 
-/// The account of test clusters, in the only format that Garage accepts.
-const CREDENTIALS: Credentials = Credentials {
+/// The default account, in the only format that Garage accepts.
+const CREDENTIALS: Credentials<'static> = Credentials {
     access_key: "GK000000000000000000000000",
     secret_key: "0000000000000000000000000000000000000000000000000000000000000000",
 };
@@ -85,6 +86,9 @@ impl Entry {
 }
 
 pub(super) struct Bucket {
+    /// The path of the bucket in requests.
+    path: String,
+    login: Login,
     server: SocketAddr,
     sender: SendRequest<String>,
     /// How many requests other than `GET` may have reached the server.
@@ -92,13 +96,20 @@ pub(super) struct Bucket {
 }
 
 impl Bucket {
-    pub(super) async fn connect(server: SocketAddr) -> io::Result<Bucket> {
-        Ok(Bucket { server, sender: open(server).await?, updates_sent: 0 })
+    pub(super) async fn connect(server: SocketAddr, login: &Login) -> io::Result<Bucket> {
+        let path = format!("/{}", encode(login.database.as_deref().unwrap_or(BUCKET)));
+        Ok(Bucket {
+            path,
+            login: login.clone(),
+            server,
+            sender: open(server).await?,
+            updates_sent: 0,
+        })
     }
 
     /// Creates the bucket unless it exists, in which case the account needs no right to create one.
     pub(super) async fn create(&mut self) -> Result<(), Error> {
-        let path = format!("/{BUCKET}");
+        let path = self.path.clone();
         match self.send(Request::get(format!("{path}?list-type=2")), String::new()).await {
             Err(error) if error.code() == "NoSuchBucket" => {
                 self.send(Request::put(path), String::new()).await.map(drop)
@@ -109,7 +120,7 @@ impl Bucket {
 
     /// Returns `None` only for `NoSuchKey`. A missing bucket or a proxy also causes a 404.
     pub(super) async fn get(&mut self, key: &str) -> Result<Option<Response<Bytes>>, Error> {
-        let object = match self.send(Request::get(path_of(key)), String::new()).await {
+        let object = match self.send(Request::get(self.path_of(key)), String::new()).await {
             Err(error) if error.code() == "NoSuchKey" => return Ok(None),
             result => result?,
         };
@@ -126,7 +137,7 @@ impl Bucket {
         body: String,
         if_match: Option<&HeaderValue>,
     ) -> Result<(), Error> {
-        let mut request = Request::put(path_of(key));
+        let mut request = Request::put(self.path_of(key));
         if let Some(etag) = if_match {
             request = request.header(IF_MATCH, etag);
         }
@@ -134,13 +145,13 @@ impl Bucket {
     }
 
     pub(super) async fn delete(&mut self, key: &str) -> Result<(), Error> {
-        self.send(Request::delete(path_of(key)), String::new()).await.map(drop)
+        self.send(Request::delete(self.path_of(key)), String::new()).await.map(drop)
     }
 
     /// Returns the objects below `directory`, from all pages.
     pub(super) async fn list(&mut self, directory: &str) -> Result<Vec<Entry>, Error> {
         let prefix = encode(&format!("{directory}/"));
-        let first_page = format!("/{BUCKET}?list-type=2&prefix={prefix}");
+        let first_page = format!("{}?list-type=2&prefix={prefix}", self.path);
         let mut entries: Vec<Entry> = Vec::new();
         loop {
             let previous = entries.last().map(|it| it.name.clone());
@@ -184,10 +195,18 @@ impl Bucket {
         })
     }
 
+    fn path_of(&self, key: &str) -> String {
+        format!("{}/{}", self.path, encode(key).replace("%2F", "/"))
+    }
+
     fn sign(&self, request: request::Builder, body: String) -> http::Result<Request<String>> {
         let length = body.len();
         let mut request = request.header(HOST, self.server.to_string()).body(body)?;
-        CREDENTIALS.sign(&mut request, Timestamp::now())?;
+        let credentials = Credentials {
+            access_key: self.login.user.as_deref().unwrap_or(CREDENTIALS.access_key),
+            secret_key: self.login.password.as_deref().unwrap_or(CREDENTIALS.secret_key),
+        };
+        credentials.sign(&mut request, Timestamp::now())?;
         // S3 demands the length of an empty body too, which hyper would omit.
         if request.method() == Method::PUT {
             request.headers_mut().insert(CONTENT_LENGTH, length.into());
@@ -204,10 +223,6 @@ async fn open(server: SocketAddr) -> io::Result<SendRequest<String>> {
     // The task ends when the sender or a pending request is dropped.
     tokio::spawn(connection);
     Ok(sender)
-}
-
-fn path_of(key: &str) -> String {
-    format!("/{BUCKET}/{}", encode(key).replace("%2F", "/"))
 }
 
 /// Returns the text of each XML element `name`, with its entities left escaped.

@@ -25,7 +25,7 @@ use http::header::ETAG;
 use http::{HeaderValue, Response};
 
 use self::bucket::{Bucket, Error};
-use super::definite;
+use super::{Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::filler;
@@ -38,8 +38,9 @@ const NO_LOCAL_READS: &str = "error 10: S3 has no local reads";
 const PRECONDITION_FAILED: &str = "PreconditionFailed";
 
 /// Opens clients of an S3 server.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct S3Connector {
+    pub(super) login: Login,
     pub(super) has_sets: bool,
     pub(super) long_values: bool,
 }
@@ -58,8 +59,9 @@ impl Connector for S3Connector {
         timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let bucket = tokio::time::timeout(timeout, Bucket::connect(address)).await??;
-            let client = S3Client { bucket, options: *self, timeout, is_usable: true };
+            let bucket =
+                tokio::time::timeout(timeout, Bucket::connect(address, &self.login)).await??;
+            let client = S3Client { bucket, options: self.clone(), timeout, is_usable: true };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -147,13 +149,16 @@ fn etag_of(object: &Response<Bytes>) -> Result<&HeaderValue, Error> {
 }
 
 /// Creates the bucket.
-pub(super) async fn prepare(server: SocketAddr) -> io::Result<()> {
-    Bucket::connect(server).await?.create().await.map_err(io::Error::other)
+pub(super) async fn prepare(server: SocketAddr, login: &Login) -> io::Result<()> {
+    Bucket::connect(server, login).await?.create().await.map_err(io::Error::other)
 }
 
 /// Returns why the server cannot compare-and-set, if it cannot.
-pub(super) async fn probe_cas(server: SocketAddr) -> io::Result<Option<&'static str>> {
-    probe_if_match(&mut Bucket::connect(server).await?).await.map_err(io::Error::other)
+pub(super) async fn probe_cas(
+    server: SocketAddr,
+    login: &Login,
+) -> io::Result<Option<&'static str>> {
+    probe_if_match(&mut Bucket::connect(server, login).await?).await.map_err(io::Error::other)
 }
 
 async fn probe_if_match(bucket: &mut Bucket) -> Result<Option<&'static str>, Error> {

@@ -12,12 +12,12 @@ const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 const REGION: &str = "us-east-1";
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-pub(super) struct Credentials {
-    pub(super) access_key: &'static str,
-    pub(super) secret_key: &'static str,
+pub(super) struct Credentials<'a> {
+    pub(super) access_key: &'a str,
+    pub(super) secret_key: &'a str,
 }
 
-impl Credentials {
+impl Credentials<'_> {
     /// Signs the body and all headers. *Requires* a canonical URI: its parts went through [`encode`],
     /// and its query is sorted by name.
     pub(super) fn sign(

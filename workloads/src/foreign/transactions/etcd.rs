@@ -68,7 +68,7 @@ impl EtcdSession {
         connector: &TransactionConnector,
         address: SocketAddr,
     ) -> io::Result<EtcdSession> {
-        let etcd = EtcdClient::connect(address).await.map_err(io::Error::other)?;
+        let etcd = EtcdClient::log_in(address, &connector.login).await.map_err(io::Error::other)?;
         let (has_lists, reads) = (connector.options.has_lists, connector.etcd_reads());
         let conditions = if connector.server == Speaks::EtcdTransactions { CONDITIONS } else { 0 };
         Ok(EtcdSession { etcd, has_lists, reads, conditions })

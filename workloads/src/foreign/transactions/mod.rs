@@ -21,8 +21,8 @@ use std::time::Duration;
 
 use checker::{Function, Value};
 
-use super::Speaks;
 use super::command::{BrokenClient, CommandConnector};
+use super::{Login, Speaks};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::driver::ClientOptions;
 use crate::etcd::Reads;
@@ -36,6 +36,7 @@ const OVERDRAWN: &str = "insufficient funds";
 /// Opens clients that run transactions.
 pub(crate) struct TransactionConnector {
     pub(crate) server: Speaks,
+    pub(super) login: Login,
     /// Set for a subprocess client.
     pub(super) command: Option<CommandConnector>,
     pub(crate) options: ClientOptions,

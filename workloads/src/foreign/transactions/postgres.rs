@@ -67,7 +67,7 @@ impl PostgresSession {
         timeout: Duration,
     ) -> io::Result<PostgresSession> {
         let failed = |error: Error| io::Error::other(told(&error));
-        let (client, is_warned) = postgres::open(address).await?;
+        let (client, is_warned) = postgres::open(address, &connector.login).await?;
         let is_replica = is_in_recovery(&client).await.map_err(failed)?;
         let settings = settings(connector.options.isolation, is_replica, timeout);
         client.batch_execute(&settings).await.map_err(failed)?;

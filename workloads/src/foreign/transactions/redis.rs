@@ -18,7 +18,7 @@ use store::client::resp::Reply;
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::connection::Connection;
 use crate::elements::integer;
-use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary};
+use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary, open};
 use crate::foreign::{Speaks, definite};
 use crate::resp_client::garbled;
 use crate::transactions::Transfer;
@@ -42,7 +42,7 @@ impl RedisSession {
         address: SocketAddr,
         timeout: Duration,
     ) -> io::Result<RedisSession> {
-        let mut connection = Connection::open(address, timeout).await?;
+        let mut connection = open(address, &connector.login, timeout).await?;
         let role = connection.request(&["ROLE"]).await;
         let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
         let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);

@@ -30,6 +30,9 @@ CONFLICT = 30
 
 OUTPUT = threading.Lock()
 
+# The `user`, `password` and `database` that the target's `login` has. Set before `connect` is called.
+LOGIN: dict[str, str] = {}
+
 
 class Definite(Exception):
     """The operation did not take effect, and never will."""
@@ -95,6 +98,7 @@ def invoke(client: Client, request: Message) -> Message:
 
 def serve_connection(connect: Connect, requests: SimpleQueue[Message]) -> None:
     init = requests.get()
+    LOGIN.update(init.get("login", {}))
     host, port = init["node"].rsplit(":", 1)
     try:
         client = connect(host, int(port), init["timeout_ms"] / 1000)

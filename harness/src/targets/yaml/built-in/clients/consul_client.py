@@ -14,7 +14,16 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
-from adapter import CONFLICT, MISMATCH, MISSING_KEY, Client, Definite, Message, serve
+from adapter import (
+    CONFLICT,
+    LOGIN,
+    MISMATCH,
+    MISSING_KEY,
+    Client,
+    Definite,
+    Message,
+    serve,
+)
 
 
 class Entry(NamedTuple):
@@ -27,13 +36,14 @@ class Entry(NamedTuple):
 class Consul(Client):
     def __init__(self, reads: str, host: str, port: int, timeout: float) -> None:
         self.reads = reads
+        self.headers = {"X-Consul-Token": LOGIN["password"]} if "password" in LOGIN else {}
         self.http = HTTPConnection(host, port, timeout=timeout)
         self.http.connect()
 
     def call(self, method: str, key: str, query: str = "", body: bytes | None = None) -> Any:
         """Sends one request. Returns None if it reads a missing key."""
         try:
-            self.http.request(method, f"/v1/kv/{quote(key)}?{query}", body)
+            self.http.request(method, f"/v1/kv/{quote(key)}?{query}", body, self.headers)
             response = self.http.getresponse()
             text = response.read().decode()
         except (OSError, HTTPException):

@@ -10,6 +10,7 @@ from typing import Any
 
 from adapter import (
     ABORTED,
+    LOGIN,
     MISMATCH,
     NOT_SUPPORTED,
     Client,
@@ -31,6 +32,9 @@ def pool(host: str, port: int, timeout: float, is_direct: bool) -> Any:
     return MongoClient(
         host,
         port,
+        username=LOGIN.get("user"),
+        password=LOGIN.get("password"),
+        authSource=LOGIN.get("database", "admin"),
         connect=not is_direct,
         directConnection=is_direct,
         retryReads=False,
@@ -48,7 +52,8 @@ class MongoDb(Client):
         self.cluster = pool(host, port, timeout, is_direct=False)
         self.replica = pool(host, port, timeout, is_direct=True)
         self.transaction_read_concern = ReadConcern(options.transaction_read_concern)
-        self.items = self.cluster.schism.item.with_options(
+        self.database = LOGIN.get("database", "schism")
+        self.items = self.cluster[self.database].item.with_options(
             read_concern=ReadConcern(options.read_concern),
             write_concern=WriteConcern(options.write_concern),
         )
@@ -95,7 +100,7 @@ class MongoDb(Client):
     counter_read = read
 
     def read_replica(self, request: Message) -> Message:
-        document = self.replica.schism.item.find_one(request["key"])
+        document = self.replica[self.database].item.find_one(request["key"])
         return {"value": (document or {}).get("value")}
 
     def write(self, request: Message) -> None:

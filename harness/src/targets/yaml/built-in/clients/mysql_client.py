@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import functools
 import sys
 import time
 from collections.abc import Iterator
@@ -12,6 +13,7 @@ from typing import Any
 from adapter import (
     ABORTED,
     CONFLICT,
+    LOGIN,
     MISMATCH,
     Client,
     Definite,
@@ -25,8 +27,9 @@ with driver("pymysql"):
 
 # Galera also reports a failed certification with this error.
 DEADLOCK = 1213
+UNKNOWN_DATABASE = 1049
 
-SCHEMA = "CREATE TABLE item (id VARBINARY(255) PRIMARY KEY, number BIGINT, list TEXT, KEY (number))"
+COLUMNS = "(id VARBINARY(255) PRIMARY KEY, number BIGINT, list TEXT, KEY (number))"
 
 
 class MySql(Client):
@@ -34,8 +37,9 @@ class MySql(Client):
         self.connection = pymysql.connect(
             host=host,
             port=port,
-            user="schism",
-            database="schism",
+            user=LOGIN.get("user", "schism"),
+            # The driver would encode a string as Latin-1.
+            password=LOGIN.get("password", "").encode(),
             ssl_disabled=True,
             autocommit=True,
             # An update then counts the rows that match, even if it leaves them unchanged.
@@ -46,12 +50,39 @@ class MySql(Client):
         )
         self.cursor = self.connection.cursor()
         self.isolation = ""
+        self.is_replica = False
+
+    def detect_replica(self) -> None:
+        """`read_only` cannot tell: images leave it off, and it does not apply to root."""
+        try:
+            self.is_replica = self.cursor.execute("SHOW REPLICA STATUS") > 0
+        except pymysql.ProgrammingError:
+            self.is_replica = self.cursor.execute("SHOW SLAVE STATUS") > 0
+
+    def open_table(self) -> None:
+        """Creates the database and the table if they are missing. A replica must receive them."""
+        database = LOGIN.get("database", "schism")
+        try:
+            self.connection.select_db(database)
+        except pymysql.Error as error:
+            if error.args[0] != UNKNOWN_DATABASE or self.is_replica:
+                raise
+            self.cursor.execute(f"CREATE DATABASE IF NOT EXISTS `{database.replace('`', '``')}`")
+            self.connection.select_db(database)
+        if not self.is_replica and not self.cursor.execute("SHOW TABLES LIKE 'item'"):
+            self.cursor.execute(f"CREATE TABLE IF NOT EXISTS item {COLUMNS}")
+
+    def is_connected(self) -> bool:
+        # Schism then moves the client to the next node.
+        return not self.is_replica
 
     def close(self) -> None:
         self.connection.close()
 
     @contextlib.contextmanager
     def transaction(self, request: Message) -> Iterator[None]:
+        if self.is_replica and request["type"] != "read_replica":
+            raise Definite("it is a replica")
         isolation = request.get("isolation", "serializable").replace("-", " ")
         is_commit_sent = False
         try:
@@ -147,9 +178,16 @@ class MySql(Client):
                 self.put(key, balance)
 
 
+def connect(host: str, port: int, timeout: float, has_replicas: bool = False) -> MySql:
+    client = MySql(host, port, timeout)
+    if has_replicas:
+        client.detect_replica()
+    client.open_table()
+    return client
+
+
 def create_table(host: str, port: str) -> None:
-    with contextlib.closing(MySql(host, int(port), 60)) as client:
-        client.cursor.execute(SCHEMA)
+    connect(host, int(port), 60).close()
 
 
 def await_ready(host: str, port: str) -> None:
@@ -172,10 +210,11 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--setup", nargs=2, metavar=("HOST", "PORT"), help="create the table")
     parser.add_argument("--ready", nargs=2, metavar=("HOST", "PORT"), help="check a server")
+    parser.add_argument("--replicas", action="store_true", help="use replicas only for final reads")
     options = parser.parse_args()
     if options.setup:
         create_table(*options.setup)
     elif options.ready:
         await_ready(*options.ready)
     else:
-        serve(MySql)
+        serve(functools.partial(connect, has_replicas=options.replicas))

@@ -9,7 +9,7 @@ import time
 import warnings
 from collections.abc import Iterator
 
-from adapter import Client, Definite, Message, driver, serve
+from adapter import LOGIN, Client, Definite, Message, driver, serve
 
 with driver("'pika<2'"):
     import pika
@@ -27,8 +27,11 @@ class RabbitMQ(Client):
         if queue_type == "quorum":
             self.arguments["x-delivery-limit"] = DELIVERY_LIMIT
         self.timeout = timeout
+        account = pika.PlainCredentials(LOGIN.get("user", "guest"), LOGIN.get("password", "guest"))
         # An idle BlockingConnection sends no heartbeats, so the broker must not expect any.
-        self.parameters = pika.ConnectionParameters(host, port, heartbeat=0, stack_timeout=timeout)
+        self.parameters = pika.ConnectionParameters(
+            host, port, LOGIN.get("database", "/"), account, heartbeat=0, stack_timeout=timeout
+        )
         self.connect(time.monotonic() + timeout)
 
     def connect(self, deadline: float) -> None:

@@ -15,6 +15,7 @@ from typing import Any
 
 from adapter import (
     CONFLICT,
+    LOGIN,
     MISMATCH,
     MISSING_KEY,
     Client,
@@ -34,7 +35,9 @@ class ZooKeeper(Client):
         self.reads = reads
         self.timeout = timeout
         retry = {"max_tries": -1, "max_delay": 0.5}
-        self.zk = KazooClient(f"{host}:{port}", connection_retry=retry)
+        account = f"{LOGIN.get('user')}:{LOGIN.get('password', '')}"
+        digest = [("digest", account)] if "user" in LOGIN else []
+        self.zk = KazooClient(f"{host}:{port}", connection_retry=retry, auth_data=digest)
         if not self.zk.start_async().wait(timeout):
             # Closing blocks for as long as the server is silent.
             threading.Thread(target=self.close, daemon=True).start()

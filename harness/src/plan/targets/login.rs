@@ -1,0 +1,54 @@
+//! The key `login` of a target: the account that its clients use.
+
+use compose::{Compose, Setting};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use workloads::Login;
+
+/// The account of a target's clients. Each client has its own defaults.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LoginSpec {
+    /// The user, or the access key of S3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    user: Option<LoginValue>,
+    /// The password, token or secret key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    password: Option<LoginValue>,
+    /// The database, virtual host or bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    database: Option<LoginValue>,
+}
+
+/// A text, or where a service of the Compose file has it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    expecting = "expected a string (quote a number), or a map with `service` and `variable`, `file` or `argument`"
+)]
+enum LoginValue {
+    Text(String),
+    Setting(Setting),
+}
+
+impl LoginSpec {
+    /// Looks up the parts that refer to a service.
+    pub(crate) fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
+        let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
+            (None, _) => Ok(None),
+            (Some(LoginValue::Text(text)), _) => Ok(Some(text.clone())),
+            (Some(LoginValue::Setting(setting)), Some(compose)) => setting
+                .resolve(compose.project())
+                .map(Some)
+                .map_err(|it| format!("`login.{key}`: {it}")),
+            (Some(_), None) => {
+                Err(format!("`login.{key}` refers to a service, which needs `compose`"))
+            }
+        };
+        Ok(Login::new(
+            resolve("user", self.user.as_ref())?,
+            resolve("password", self.password.as_ref())?,
+            resolve("database", self.database.as_ref())?,
+        ))
+    }
+}

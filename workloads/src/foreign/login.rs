@@ -1,0 +1,120 @@
+//! The account that clients use, and the harness's own requests under that account.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+use std::{fmt, io};
+
+use tokio::net::TcpStream;
+
+use super::{Speaks, Standing, etcd, nats, postgres, redis, redis_cluster, s3};
+
+/// Follows an error that another login would avoid.
+pub(super) const LOGIN_HINT: &str = "check the target's `login`";
+
+/// An account on a server. Each client has its own defaults for the absent parts.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Login {
+    pub(crate) user: Option<String>,
+    pub(crate) password: Option<String>,
+    pub(crate) database: Option<String>,
+}
+
+impl Login {
+    /// Returns a login. Empty parts count as absent, like the unset variables of a Compose file.
+    pub fn new(user: Option<String>, password: Option<String>, database: Option<String>) -> Login {
+        let present = |part: Option<String>| part.filter(|it| !it.is_empty());
+        Login { user: present(user), password: present(password), database: present(database) }
+    }
+}
+
+impl fmt::Debug for Login {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Login").field("user", &self.user).finish_non_exhaustive()
+    }
+}
+
+/// The [`Driver`](crate::Driver) that [`Speaks::with_login`] returns.
+#[derive(Clone, Debug)]
+pub struct LoginDriver {
+    pub(super) protocol: Speaks,
+    pub(super) login: Login,
+}
+
+impl LoginDriver {
+    /// Logs in for [`Speaks::standing`].
+    pub async fn standing(
+        &self,
+        server: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<Option<Standing>> {
+        let login = &self.login;
+        let request = async {
+            Ok(Some(match self.protocol {
+                Speaks::Redis | Speaks::RedisWait => {
+                    redis::standing(server, login, timeout).await?
+                }
+                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions => {
+                    etcd::standing(server, login).await?
+                }
+                Speaks::RedisCluster => redis_cluster::standing(server, login, timeout).await?,
+                Speaks::Postgres | Speaks::PostgresImpatient => {
+                    postgres::standing(server, login).await?
+                }
+                Speaks::Nats => nats::standing(server, login).await?,
+                Speaks::Schism | Speaks::Command(_) | Speaks::S3 => return Ok(None),
+            }))
+        };
+        tokio::time::timeout(timeout, request).await?
+    }
+
+    /// Logs in for [`Speaks::replica_standing`].
+    pub async fn replica_standing(
+        &self,
+        server: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<Option<Standing>> {
+        if self.protocol != Speaks::Nats {
+            return self.standing(server, timeout).await;
+        }
+        let request = nats::replica_standing(server, &self.login, timeout);
+        tokio::time::timeout(timeout, request).await?.map(Some)
+    }
+
+    /// Logs in for [`Speaks::greet`].
+    pub async fn greet(&self, server: SocketAddr) -> io::Result<()> {
+        match self.protocol {
+            // It accepts connections long before it answers.
+            Speaks::Postgres | Speaks::PostgresImpatient => {
+                postgres::standing(server, &self.login).await.map(drop)
+            }
+            _ => TcpStream::connect(server).await.map(drop),
+        }
+    }
+
+    /// Logs in for [`Speaks::is_up_to_date`].
+    pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
+        let request = etcd::read_index(server, &self.login);
+        matches!(self.protocol, Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions)
+            && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
+    }
+
+    /// Logs in for [`Speaks::prepare`].
+    pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> io::Result<()> {
+        match self.protocol {
+            Speaks::Nats => nats::prepare(server, &self.login, self.protocol.replicas(nodes)).await,
+            Speaks::Postgres | Speaks::PostgresImpatient => {
+                postgres::create_tables(server, &self.login).await
+            }
+            Speaks::S3 => s3::prepare(server, &self.login).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Logs in for [`Speaks::probe_cas`].
+    pub async fn probe_cas(&self, server: SocketAddr) -> io::Result<Option<&'static str>> {
+        match self.protocol {
+            Speaks::S3 => s3::probe_cas(server, &self.login).await,
+            _ => Ok(None),
+        }
+    }
+}
