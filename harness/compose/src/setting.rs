@@ -80,7 +80,7 @@ fn variable_name(word: &str) -> Option<&str> {
 /// Returns the last value of `option`, which follows it after `=` or as the next word.
 fn value_of(words: &[String], option: &str) -> Option<String> {
     words.iter().enumerate().rev().find_map(|(index, word)| match word.strip_prefix(option)? {
-        "" => words.get(index + 1).cloned(),
+        "" => words[index + 1..].iter().find(|it| *it != "=").cloned(),
         rest => rest.strip_prefix('=').map(str::to_owned),
     })
 }

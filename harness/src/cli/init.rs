@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use ::compose::survey::{Subject, neighbouring_override};
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use results::shell_word;
@@ -38,9 +39,9 @@ pub(crate) struct InitArguments {
     /// Directory of the project; created if necessary
     #[arg(default_value = ".", value_name = "DIR")]
     directory: PathBuf,
-    /// Language of the client
-    #[arg(long, aliases = ["language", "lang"], value_enum, default_value_t, ignore_case = true)]
-    client: Language,
+    /// Language of the client; python by default
+    #[arg(long, aliases = ["language", "lang"], value_enum, ignore_case = true)]
+    client: Option<Language>,
     /// Write the starting point of the tutorial: a server with a bug, and a suite without faults
     #[arg(long)]
     tutorial: bool,
@@ -100,7 +101,8 @@ impl Language {
 
 /// Writes the project, and prints the next steps.
 pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
-    let (directory, client) = (&arguments.directory, arguments.client.template());
+    let (directory, client) =
+        (&arguments.directory, arguments.client.unwrap_or_default().template());
     if arguments.pytest {
         write_files(directory, &[("conftest.py", template!("conftest.py"))])
             .map_err(Failure::usage)?;
@@ -112,8 +114,10 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     if let Some(file) = &arguments.compose {
-        return say(&write_compose_suite(file, directory, &client).map_err(Failure::usage)?)
-            .map(|()| 0);
+        return say(
+            &write_compose_suite(file, directory, arguments.client).map_err(Failure::usage)?
+        )
+        .map(|()| 0);
     }
     let mut suite = template!("suite.yaml").replace("client: { command: [CLIENT] }", client.suite);
     let mut server = template!("server.py").to_owned();
@@ -147,35 +151,62 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
 }
 
 /// Returns the next steps.
-fn write_compose_suite(file: &str, directory: &Path, client: &ClientTemplate) -> Result<String> {
-    let mut survey = compose::survey(file)?;
+fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>) -> Result<String> {
+    let client = language.unwrap_or_default().template();
+    let mut survey =
+        compose::survey_with_overrides(file, Vec::from_iter(neighbouring_override(file)))?;
     for refusal in &survey.refusals {
         print_error(&format!("warning: {refusal}, so the suite leaves it out"));
     }
-    // The suite runs in its own directory.
-    let (file, here) = (std::path::absolute(file)?, std::path::absolute(directory)?);
-    let is_plain = |it: &Path| !it.is_symlink() && !it.ends_with("..");
-    let mut ancestors = here.ancestors().take_while(|it| is_plain(it)).enumerate();
-    let relative = ancestors
-        .find_map(|(up, it)| Some(Path::new(&"../".repeat(up)).join(file.strip_prefix(it).ok()?)));
-    survey.options.file = relative.unwrap_or(file).display().to_string();
-    let draft = compose::draft(survey, client.suite)?;
-    let (mut files, mut next) =
-        (vec![("suite.yaml", &*draft.text)], "Check what it says of each service.".to_owned());
-    if draft.needs_client {
-        files.extend(client.files);
-        next = format!(
-            "No built-in client fits these images: call your driver in {}.",
-            client.files[0].0
-        );
+    let subject = match survey.choose_subject() {
+        Subject::Application(it) if language.is_some() => {
+            Subject::UnknownServers { port: Some(it.port) }
+        }
+        subject => subject,
+    };
+    for warning in survey.warnings(&subject) {
+        print_error(&format!("warning: {warning}"));
     }
+    // The suite runs in its own directory.
+    for path in survey.options.overrides.iter_mut().chain([&mut survey.options.file]) {
+        *path = relative_to(directory, path)?;
+    }
+    let suite = compose::draft(&survey, &subject, client.suite)?;
+    let mut files = vec![("suite.yaml", &*suite)];
+    let next = match subject {
+        Subject::UnknownServers { .. } => {
+            files.extend(client.files);
+            format!(
+                "No built-in client fits these images: call your driver in {}.",
+                client.files[0].0
+            )
+        }
+        Subject::Application(it) => format!(
+            "It checks only that `{}` serves HTTP again after each fault. To check data, or for another protocol, \
+             `--client python` writes a client to edit.",
+            it.service
+        ),
+        Subject::OwnTests | Subject::Database(_) => {
+            "Check what it says of each service.".to_owned()
+        }
+    };
     write_files(directory, &files)?;
     Ok(format!(
-        "Created {}:\n\n{}\n{next}\nRun it: {}schism run suite.yaml",
+        "Created {}:\n\n{suite}\n{next}\nRun it: {}schism run suite.yaml",
         directory.join("suite.yaml").display(),
-        draft.text,
         enter(directory)
     ))
+}
+
+/// Returns the path of `file` as seen from `directory`.
+fn relative_to(directory: &Path, file: &str) -> Result<String> {
+    let file = std::path::absolute(file)?;
+    let directory = std::path::absolute(directory)?;
+    let is_plain = |it: &Path| !it.is_symlink() && !it.ends_with("..");
+    let mut ancestors = directory.ancestors().take_while(|it| is_plain(it)).enumerate();
+    let relative = ancestors
+        .find_map(|(up, it)| Some(Path::new(&"../".repeat(up)).join(file.strip_prefix(it).ok()?)));
+    Ok(relative.unwrap_or(file).display().to_string())
 }
 
 /// Returns the start of a command that runs in `directory`.

@@ -149,6 +149,11 @@ impl Image {
         test.into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned)).collect()
     }
 
+    /// Whether it declares a `VOLUME`.
+    pub fn has_volumes(&self) -> bool {
+        self.config.process.iter().flat_map(|it| &it.volumes).any(|it| !it.is_empty())
+    }
+
     /// Returns the directory with its files.
     pub fn root(&self) -> PathBuf {
         self.directory.join("rootfs")

@@ -1,0 +1,200 @@
+//! The text of a first suite: its client, workload and faults.
+
+use std::fmt::Write as _;
+
+use anyhow::{Context, Result};
+use compose::survey::{Application, Database, Subject, Survey};
+use itertools::Itertools as _;
+use serde_json::{Value, json};
+use workloads::Speaks;
+
+use super::cluster_text;
+use crate::targets::registry::built_in;
+
+const TEMPLATE_LOAD: &str =
+    "{ workload: { test-template: { seconds: 60 } }, clients: 3, rate: 5, arrivals: closed-loop }";
+const REGISTER_LOAD: &str = "{ workload: { register: {} }, clients: 6, rate: 100, timeout: 2s }";
+const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce: 60s }";
+/// How long each fault of an application lasts. The next one is due a second later.
+const FAULT_SECONDS: usize = 3;
+
+/// Returns the suite. `own_client` has the lines of the target for servers that no built-in client fits.
+pub(in crate::cli) fn draft(
+    survey: &Survey,
+    subject: &Subject,
+    own_client: &str,
+) -> Result<String> {
+    let mut text = cluster_text(survey)?;
+    let nodes = survey.project.nodes();
+    let killable = survey.killable_nodes(subject);
+    match subject {
+        Subject::Application(application) => write_application(&mut text, application, &killable)?,
+        Subject::Database(database) => {
+            write_client(&mut text, database)?;
+            write_workload(&mut text, database)?;
+            write_random_faults(&mut text, &nodes, &database.nodes, &killable)?;
+        }
+        Subject::OwnTests => {
+            writeln!(text, "workloads:\n  - {TEMPLATE_LOAD}")?;
+            write_random_faults(&mut text, &nodes, &nodes, &killable)?;
+        }
+        Subject::UnknownServers { port } => {
+            writeln!(text, "    {own_client}")?;
+            if port.is_none() {
+                text += "    port: 7000 # change this to the port on which the servers listen\n";
+            }
+            writeln!(text, "workloads:\n  - {REGISTER_LOAD}")?;
+            write_random_faults(&mut text, &nodes, &nodes, &killable)?;
+        }
+    }
+    let spared = nodes.iter().filter(|it| !killable.contains(it)).join(", ");
+    if !spared.is_empty() {
+        writeln!(
+            text,
+            "  # Not killed, for lack of a volume for data or a restart policy: {spared}"
+        )?;
+    }
+    Ok(text)
+}
+
+fn write_application(
+    text: &mut String,
+    application: &Application,
+    killable: &[String],
+) -> Result<()> {
+    let Application { nodes, port, paths, back_ends, .. } = application;
+    let mut faults = Vec::new();
+    for node in back_ends.iter().chain(nodes) {
+        faults.extend(killable.contains(node).then_some(("kill", node)));
+        faults.push(("pause", node));
+        faults.extend(back_ends.contains(node).then_some(("partition", node)));
+    }
+    writeln!(
+        text,
+        "    port: {port}
+workloads:
+  # This checks recovery only. Add paths that use each service: a static page or a 404 uses none.
+  - workload: {{ http: {{ paths: {}, recovery-seconds: 60 }} }}
+    clients: {}
+    placement: per-node
+    rate: {}
+    arrivals: closed-loop
+    timeout: 10s
+phases: {{ warm-up: 2s, faults: {}s, recovery: 2s, quiesce: 60s }}
+faults: # each waits until the application has recovered from the previous one",
+        flow(&json!(paths)),
+        nodes.len(),
+        10 * nodes.len() * paths.len(),
+        faults.len() * (FAULT_SECONDS + 1),
+    )?;
+    for (index, (kind, node)) in faults.iter().enumerate() {
+        let at = index * (FAULT_SECONDS + 1);
+        writeln!(
+            text,
+            "  - {kind}: {{ nodes: [{}], at: {at}s, lasting: {FAULT_SECONDS}s }}",
+            json!(node)
+        )?;
+    }
+    Ok(())
+}
+
+fn write_client(text: &mut String, database: &Database) -> Result<()> {
+    let client = built_in(database.target).and_then(|it| it.description().client);
+    match client.with_context(|| format!("there is no client for {}", database.target))? {
+        Speaks::Command(mut words) => {
+            words.extend(database.has_replicas.then(|| "--replicas".to_owned()));
+            writeln!(text, "    client: {{ command: {} }}", flow(&json!(words)))?;
+        }
+        named => writeln!(text, "    client: {}", json!(named).as_str().unwrap_or_default())?,
+    }
+    if let Some(port) = database.port {
+        writeln!(text, "    port: {port}")?;
+    }
+    if !database.login.is_empty() {
+        writeln!(text, "    login:")?;
+    }
+    for (key, value) in &database.login {
+        writeln!(text, "      {key}: {}", flow(value))?;
+    }
+    if database.target == "rabbitmq" && database.nodes.len() > 1 {
+        let command = json!([
+            "{{exec}}",
+            "rabbitmqctl",
+            "await_online_nodes",
+            database.nodes.len().to_string()
+        ]);
+        writeln!(
+            text,
+            "    setup: {} # a broker that joins later drops its messages",
+            flow(&command)
+        )?;
+    }
+    Ok(())
+}
+
+fn write_workload(text: &mut String, database: &Database) -> Result<()> {
+    writeln!(text, "workloads:")?;
+    if let Some(reason) = database.loses_writes {
+        writeln!(text, "  # Without `lost-writes` and `stale-reads`: {reason}.")?;
+    }
+    let workload = match database.target {
+        _ if database.loses_writes.is_some() => "set: { keys: 16, checkers: [convergence] }",
+        "mysql" if database.nodes.len() == 1 => "append: {}",
+        // By default, a member of Galera or of a replication group answers reads before it has caught up.
+        "mysql" if !database.has_replicas => "set: { checkers: [lost-writes, convergence] }",
+        "mysql" | "postgres" | "redis" | "nats" | "minio" => "set: {}",
+        "rabbitmq" => "queue: {}",
+        _ => "register: {}",
+    };
+    writeln!(
+        text,
+        "  - {{ workload: {{ {workload} }}, clients: 6, rate: 50, timeout: 2s }}
+must-recover: true # a server that stays down or behind after the faults is a violation
+timeouts: {{ startup: 2m, setup: 2m, command: 20s }}"
+    )?;
+    Ok(())
+}
+
+/// Only `peers` are known to exchange packets, without which a partition has no effect.
+fn write_random_faults(
+    text: &mut String,
+    nodes: &[String],
+    peers: &[String],
+    killable: &[String],
+) -> Result<()> {
+    let selector = |some: &[String]| {
+        (some.len() < nodes.len()).then(|| format!("nodes: {}, ", flow(&json!(some))))
+    };
+    writeln!(text, "{PHASES}\nfaults: # `schism faults` lists all")?;
+    if peers.len() > 1 {
+        let links = selector(peers).unwrap_or_else(|| "shapes: [isolate, halves], ".to_owned());
+        writeln!(text, "  - partition: {{ {links}every: 6s, lasting: 4s }}")?;
+    }
+    if !killable.is_empty() {
+        writeln!(
+            text,
+            "  - kill: {{ {}every: 8s, lasting: 2s }}",
+            selector(killable).unwrap_or_default()
+        )?;
+    }
+    writeln!(
+        text,
+        "  - pause: {{ {}every: 10s, lasting: 2s }}",
+        selector(peers).unwrap_or_default()
+    )?;
+    Ok(())
+}
+
+/// Returns `value` as one line of YAML, with its strings quoted.
+pub(super) fn flow(value: &Value) -> String {
+    match value {
+        Value::Array(items) => format!("[{}]", items.iter().map(flow).join(", ")),
+        Value::Object(fields) => {
+            format!(
+                "{{ {} }}",
+                fields.iter().map(|(key, it)| format!("{key}: {}", flow(it))).join(", ")
+            )
+        }
+        other => other.to_string(),
+    }
+}
