@@ -45,6 +45,8 @@ pub mod exported;
 mod filler;
 pub mod foreign;
 pub mod generator;
+mod http_connection;
+mod http_recovery;
 mod json;
 mod key_options;
 mod keys;
@@ -76,6 +78,7 @@ pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, fina
 pub use foreign::command::BrokenClient;
 pub use foreign::{Login, LoginDriver, Speaks, Standing};
 pub use generator::{Generator, Invocation};
+pub use http_recovery::{HttpOptions, RecoveryTracker};
 pub use mv_register::MvRegisterOptions;
 pub use operation_kind::OperationKind;
 pub use options::OptionsError;

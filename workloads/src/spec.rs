@@ -126,6 +126,7 @@ built_in! {
     Log(crate::objects::LogOptions),
     Watch(crate::objects::WatchOptions),
     Predicate(crate::transactions::PredicateOptions),
+    Http(crate::HttpOptions),
 }
 
 impl WorkloadSpec {

@@ -45,6 +45,11 @@ pub trait Workload: Send + Sync {
     fn quiet_requests(&self) -> Option<&QuietRequests> {
         None
     }
+    /// Returns a new tracker if it checks the recovery from each fault, for which the next fault must wait.
+    #[doc(hidden)]
+    fn recovery_tracker(&self) -> Option<crate::RecoveryTracker> {
+        None
+    }
     /// Returns how clients should run its operations.
     fn client_options(&self) -> ClientOptions {
         ClientOptions::default()

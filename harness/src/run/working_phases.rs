@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::context::RunContext;
 use super::control::Session;
 use super::crash_loops::StabilityWatch;
+use super::evidence::recovery_gate::RecoveryGate;
 use super::evidence::recovery_phase::Recovery;
 use super::evidence::warm_up::WarmUp;
 use super::leader_changes::LeaderChanges;
@@ -51,6 +52,7 @@ struct Work<'a, 'r> {
     timeline: Timeline,
     workers: Workers,
     warm_up: WarmUp,
+    gate: RecoveryGate,
     quiet: QuietPeriods,
     /// `None`: the number of members does not depend on the load.
     scaling: Option<Scaling>,
@@ -65,6 +67,7 @@ pub(super) async fn run_timeline(
 ) -> Result<(Vec<SharedGenerator>, RecoveryTimer)> {
     let run @ RunContext { plan, clients, recorder, .. } = supervisor.run;
     let warm_up = WarmUp::watch(plan, recorder);
+    let gate = RecoveryGate::watch(plan, recorder);
     run.service.follow(recorder);
     let quiet = QuietPeriods::listen(&clients.workloads)?;
     let mut seats = take_seats(plan, clients).await;
@@ -85,6 +88,7 @@ pub(super) async fn run_timeline(
         timeline: Timeline::of(plan),
         workers: Workers::start(plan, clients, recorder, seats, start, &open),
         warm_up,
+        gate,
         quiet,
         scaling: Scaling::of(plan),
     };
@@ -307,11 +311,16 @@ impl<'r> Work<'_, 'r> {
 
     /// Describes what the next step waits for, which has been due for `waited`.
     fn awaited(&self, waited: Duration) -> Result<Option<String>> {
+        let is_futile = self.workers.is_empty() || self.supervisor.nemesis.has_seen_crash();
         Ok(match self.timeline.next_step() {
             Some(Step::Phase(Phase::Faults)) => {
-                let is_futile = self.workers.is_empty() || self.supervisor.nemesis.has_seen_crash();
                 let awaited = self.warm_up.awaited(waited).filter(|_| !is_futile);
                 awaited.map(|it| format!("{it} (`timeouts.warm-up`)"))
+            }
+            Some(Step::Begin(_) | Step::Phase(Phase::Over))
+                if !is_futile && self.gate.is_closed(waited) =>
+            {
+                Some("the application to serve (`recovery-seconds`)".to_owned())
             }
             Some(Step::Begin(number)) if self.quiet.postpones(self.planned(number)?, waited) => {
                 Some("the end of a test command's quiet period".to_owned())

@@ -99,6 +99,11 @@ pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String 
 /// Returns a sentence that explains the verdict. If it is invalid, the sentence names the first anomalies.
 pub(crate) fn meaning(verdict: Verdict, findings: &[Finding], faults: &[FaultWindow]) -> String {
     match (verdict, broken(findings, faults)) {
+        (Verdict::Valid, _)
+            if let Some(http) = findings.iter().find(|it| it.checker == "http-recovery") =>
+        {
+            format!("The HTTP check covers recovery only: {}.", http.summary)
+        }
         (Verdict::Valid, _) => "All checked properties hold.".to_owned(),
         (Verdict::Unknown, _) => {
             "No violation was found, but not everything could be checked.".to_owned()

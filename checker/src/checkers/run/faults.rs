@@ -22,6 +22,7 @@ use crate::history::History;
 pub struct Faults {
     least: usize,
     left_out: Vec<String>,
+    allows_idle_partitions: bool,
 }
 
 impl Faults {
@@ -41,6 +42,12 @@ impl Faults {
     pub fn left_out(self, left_out: Vec<String>) -> Faults {
         Faults { left_out, ..self }
     }
+
+    /// Tolerates partitions that dropped no packet, for callers that report these themselves.
+    #[must_use]
+    pub fn allowing_idle_partitions(self) -> Faults {
+        Faults { allows_idle_partitions: true, ..self }
+    }
 }
 
 impl Checker for Faults {
@@ -56,7 +63,7 @@ impl Checker for Faults {
             fault.called_off().is_some() && bitten.contains(fault.kind.as_str())
         };
         let (off, due): (Vec<&FaultWindow>, Vec<&FaultWindow>) = faults.iter().partition(excused);
-        let (idle, due) = without_ineffective(due);
+        let (idle, due) = without_ineffective(due, self.allows_idle_partitions);
         let mut open: Vec<String> = due.iter().copied().filter_map(lack).collect();
         open.extend(
             self.left_out.iter().map(|it| format!("the fault schedule had no room for {it}")),
@@ -90,7 +97,10 @@ impl Checker for Faults {
 
 /// Removes faults that ended without effect, if most faults of their entry had one. Returns how
 /// many were removed, and the others.
-fn without_ineffective(due: Vec<&FaultWindow>) -> (usize, Vec<&FaultWindow>) {
+fn without_ineffective(
+    due: Vec<&FaultWindow>,
+    allows_idle_partitions: bool,
+) -> (usize, Vec<&FaultWindow>) {
     let is_idle = |fault: &FaultWindow| fault.begin.is_some() && fault.end.is_some() && !fault.bit;
     let is_optional = |fault: &FaultWindow| fault.evidence.contains_key(FaultWindow::OPTIONAL);
     let alike = |fault: &FaultWindow| {
@@ -106,7 +116,9 @@ fn without_ineffective(due: Vec<&FaultWindow>) -> (usize, Vec<&FaultWindow>) {
     let is_excused = |fault: &FaultWindow| {
         let [rest, idle] = counts[&alike(fault)];
         is_idle(fault)
-            && (idle < rest || is_optional(fault) && rest > 0)
+            && (idle < rest
+                || is_optional(fault) && rest > 0
+                || allows_idle_partitions && fault.kind == "partition")
             && fault.incomplete().is_none()
     };
     let (idle, due): (Vec<_>, Vec<_>) = due.into_iter().partition(|&fault| is_excused(fault));

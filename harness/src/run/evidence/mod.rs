@@ -11,6 +11,7 @@
 //! `warm_up`, `recovery_phase` and `service_probe` wait for the evidence during the run.
 
 pub(crate) mod crash_state;
+pub(super) mod recovery_gate;
 pub(super) mod recovery_phase;
 pub(super) mod service_log;
 pub(super) mod service_probe;
@@ -50,7 +51,11 @@ pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
 }
 
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
-    let faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
+    let mut faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
+    // Such workloads report the faults that affected no request, and are unknown if none did.
+    if plan.suite.workloads.iter().all(|it| it.workload.build().recovery_tracker().is_some()) {
+        faults = faults.allowing_idle_partitions();
+    }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(faults)];
     if plan.suite.expects_recovery() {
         checkers.push(Box::new(checker::Quiescence));

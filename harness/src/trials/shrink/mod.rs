@@ -244,9 +244,10 @@ impl Search<'_> {
     /// key, or all.
     fn first_that_shows(&mut self, story: &Story, anomalies: &[Anomaly]) -> Option<Story> {
         // The keys of a template name its commands, which cannot be copied and may depend on each other.
+        // An outage needs requests for as long as it lasts.
         let mut workloads =
             self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
-        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_))) {
+        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
         let only = |is_told: &dyn Fn(&Told) -> bool| {

@@ -9,14 +9,13 @@ use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST, IF_MATCH, TRANSFER_ENCODING};
 use http::{HeaderValue, Method, Request, Response, request};
 use http_body_util::{BodyExt as _, Limited};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
+use hyper::client::conn::http1::SendRequest;
 use jiff::Timestamp;
-use tokio::net::TcpStream;
 
 use super::signature::{Credentials, encode};
 use crate::Login;
 use crate::client::BoxFuture;
+use crate::http_connection::open;
 
 const BUCKET: &str = "schism";
 
@@ -213,16 +212,6 @@ impl Bucket {
         }
         Ok(request)
     }
-}
-
-async fn open(server: SocketAddr) -> io::Result<SendRequest<String>> {
-    let stream = TcpStream::connect(server).await?;
-    stream.set_nodelay(true)?;
-    let (sender, connection) =
-        http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-    // The task ends when the sender or a pending request is dropped.
-    tokio::spawn(connection);
-    Ok(sender)
 }
 
 /// Returns the text of each XML element `name`, with its entities left escaped.
