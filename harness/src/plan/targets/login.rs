@@ -20,15 +20,16 @@ pub struct LoginSpec {
     database: Option<LoginValue>,
 }
 
-/// A text, or where a service of the Compose file has it.
+/// A text, a setting of a Compose service, or a variable that `setup` exports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
-    expecting = "expected a string (quote a number), or a map with `service` and `variable`, `file` or `argument`"
+    expecting = "expected a string (quote a number), { exported: NAME }, or a map with `service` and `variable`, `file` or `argument`"
 )]
 enum LoginValue {
     Text(String),
     Setting(Setting),
+    Exported { exported: String },
 }
 
 impl LoginSpec {
@@ -41,6 +42,9 @@ impl LoginSpec {
                 .resolve(compose.project())
                 .map(Some)
                 .map_err(|it| format!("`login.{key}`: {it}")),
+            (Some(LoginValue::Exported { exported }), _) => {
+                Ok(workloads::exported::environment().remove(exported))
+            }
             (Some(_), None) => {
                 Err(format!("`login.{key}` refers to a service, which needs `compose`"))
             }

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
-use workloads::{LoginDriver, Speaks};
+use workloads::{Login, LoginDriver, Speaks};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
@@ -48,9 +48,14 @@ impl Definition {
         crate::targets::registry::built_in(target)?.missing_driver()
     }
 
+    /// Returns the client's account. An error stops only a run, because checking a history needs no password.
+    pub(super) fn login(&self) -> Result<Login, String> {
+        self.description.login.clone().unwrap_or_default().resolve(self.compose.as_ref())
+    }
+
     /// Returns the client with its account, for the harness's own requests.
     pub(super) fn logged_in(&self) -> LoginDriver {
-        self.client.with_login(self.login.clone().unwrap_or_default())
+        self.client.with_login(self.login().unwrap_or_default())
     }
 
     /// Returns the files to write into a node's directory.
@@ -72,6 +77,6 @@ impl Definition {
         Speaks::Command(
             words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned()).collect(),
         )
-        .with_login(self.login.clone().unwrap_or_default())
+        .with_login(self.login().unwrap_or_default())
     }
 }

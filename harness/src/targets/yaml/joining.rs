@@ -51,7 +51,7 @@ impl Description {
         let definition = Definition {
             name,
             client,
-            login: Ok(workloads::Login::default()),
+            compose: None,
             base: None,
             description: self.over(base),
             by_role: Vec::new(),

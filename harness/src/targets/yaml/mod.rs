@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
 use tokio::net::TcpStream;
-use workloads::{BoxFuture, Driver, Login, Speaks, Standing};
+use workloads::{BoxFuture, Driver, Speaks, Standing};
 
 pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
@@ -72,8 +72,8 @@ impl BuiltIn {
 pub(crate) struct Definition {
     name: String,
     client: Speaks,
-    /// An error stops only a run, because checking a history needs no password.
-    login: Result<Login, String>,
+    /// The services to which `login` may refer.
+    compose: Option<compose::Compose>,
     base: Option<BuiltIn>,
     description: Description,
     /// The complete description of each role.
@@ -118,8 +118,7 @@ impl Definition {
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
-        let login = description.login.clone().unwrap_or_default().resolve(own.compose.as_ref());
-        Ok(Definition { name, client, login, base, description, by_role })
+        Ok(Definition { name, client, compose: own.compose.clone(), base, description, by_role })
     }
 
     fn has_subprocess_client(&self) -> bool {
@@ -195,7 +194,7 @@ impl Target for Definition {
     }
 
     fn check_prerequisites(&self) -> Result<()> {
-        self.login.clone().map_err(anyhow::Error::msg)?;
+        self.login().map_err(anyhow::Error::msg)?;
         let Some(package) = self.missing_driver() else { return Ok(()) };
         anyhow::bail!("the client needs python3 with {package}: pip install {package}")
     }
