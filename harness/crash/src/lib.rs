@@ -13,6 +13,7 @@
 mod cases;
 mod commands;
 mod known;
+mod large_files;
 mod mount_point;
 mod report;
 mod saved;

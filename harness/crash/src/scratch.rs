@@ -3,6 +3,7 @@
 //! ```text
 //! recordings/   on disk
 //! workers/N/    in memory, so that an fsync costs nothing
+//! on-disk/N/    the workers with large files
 //! work/         each worker mounts its own directory here, because programs store absolute paths
 //! ```
 
@@ -14,8 +15,28 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use anyhow::{Context, Result};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 
+use crate::SubjectSpec;
+
 /// The path of a subject's directory, below the result directory.
 pub(crate) const WORK: &str = "scratch/work";
+
+/// Where a worker keeps its files.
+#[derive(Clone, Copy)]
+pub(crate) enum Storage {
+    Memory,
+    Disk,
+}
+
+impl Storage {
+    /// A setup may create any amount of data, whereas a recording has a limit.
+    pub(crate) fn for_recording(subject: &SubjectSpec) -> Storage {
+        if subject.commands().is_some_and(crate::Commands::has_setup) {
+            Storage::Disk
+        } else {
+            Storage::Memory
+        }
+    }
+}
 
 /// Removed when dropped.
 pub(crate) struct Scratch {
@@ -60,8 +81,12 @@ impl Scratch {
         Ok(scratch)
     }
 
-    pub(crate) fn new_worker(&self) -> PathBuf {
-        self.root.join(format!("workers/{}", self.count.fetch_add(1, Relaxed)))
+    pub(crate) fn new_worker(&self, storage: Storage) -> PathBuf {
+        let parent = match storage {
+            Storage::Memory => "workers",
+            Storage::Disk => "on-disk",
+        };
+        self.root.join(format!("{parent}/{}", self.count.fetch_add(1, Relaxed)))
     }
 
     pub(crate) fn new_recording(&self) -> PathBuf {

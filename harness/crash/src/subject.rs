@@ -38,6 +38,12 @@ pub enum SubjectSpec {
     Server(String),
 }
 
+impl SubjectSpec {
+    pub(crate) fn commands(&self) -> Option<&Commands> {
+        if let SubjectSpec::Commands(commands, _) = self { Some(commands) } else { None }
+    }
+}
+
 /// A mistake in the user's test, as opposed to a failure of schism.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -49,7 +55,7 @@ pub struct UsageError(pub String);
 pub struct NeedsLiveRuns(pub(crate) String);
 
 /// What a subject knows about its recording.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Recorded {
     /// The first crash point to check.
@@ -100,6 +106,8 @@ pub struct Check {
     pub steps: Steps,
     /// Shortens the subject's own timeouts.
     pub timeout: Option<Duration>,
+    /// Records the check. [`ACKNOWLEDGED`] beside that recording continues the workload's.
+    pub recorder: Option<RecorderOptions>,
 }
 
 /// What a check consists of.
@@ -109,8 +117,10 @@ pub enum Steps {
     All,
     /// Start and read. The program may report an error instead.
     ReadCorrupted,
-    /// Start and read, on a recorded disk.
-    RecordRecovery(RecorderOptions),
+    /// Start and read.
+    Recover,
+    /// Start, read, mark the recording, and write. *Requires* a recorder.
+    RecoverAndWrite,
 }
 
 /// The result of a check: `None` if the program has passed.
@@ -126,6 +136,8 @@ pub struct Symptom {
     pub summary: String,
     /// The program's last output, or the checker's explanation.
     pub detail: String,
+    /// Whether the program is known to have returned wrong or incomplete data without an error.
+    pub is_wrong_data: bool,
 }
 
 /// What a symptom means for the verdict.
@@ -149,5 +161,10 @@ impl Symptom {
         };
         let first = self.summary.split(Symptom::SEPARATOR).next().unwrap_or_default();
         first.split(|it: char| !it.is_alphanumeric()).filter(is_constant).dedup().take(24).join(" ")
+    }
+
+    /// Returns what two states have in common if they fail in the same way.
+    pub(crate) fn class(&self) -> String {
+        format!("{} {}", self.is_wrong_data, self.signature())
     }
 }

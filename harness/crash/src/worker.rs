@@ -13,11 +13,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::mount::{MsFlags, mount};
-use sandbox::disk::recording::RecorderOptions;
+use sandbox::disk::recording::{RecorderOptions, Snapshot};
 use sandbox::isolation;
 use serde::{Deserialize, Serialize};
 
-use crate::scratch::Scratch;
+use crate::large_files::LargeFiles;
+use crate::scratch::{Scratch, Storage};
 use crate::{Check, Outcome, Recorded, STATE, Subject, SubjectSpec, UsageError};
 
 /// The hidden command of `schism` that calls [`serve`].
@@ -50,6 +51,7 @@ pub(crate) type Poll<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// A worker process. Dropping it kills all that it has started.
 pub(crate) struct Worker<'a> {
+    pub(crate) large_files: Option<LargeFiles>,
     process: Child,
     socket: BufReader<UnixStream>,
     directory: PathBuf,
@@ -60,10 +62,11 @@ impl<'a> Worker<'a> {
     pub(crate) fn start(
         subject: &SubjectSpec,
         scratch: &Scratch,
+        storage: Storage,
         poll: Poll<'a>,
     ) -> Result<Worker<'a>> {
-        let ((ours, theirs), directory) = (UnixStream::pair()?, scratch.new_worker());
-        fs::create_dir(&directory)?;
+        let ((ours, theirs), directory) = (UnixStream::pair()?, scratch.new_worker(storage));
+        fs::create_dir_all(&directory)?;
         ours.set_read_timeout(Some(POLL_INTERVAL))?;
         // A rebuild deletes the file, but the kernel's link still leads to it.
         let program = std::env::current_exe()
@@ -76,8 +79,13 @@ impl<'a> Worker<'a> {
             .stdout(Stdio::null())
             .spawn();
         let process = process.context("failed to start a worker")?;
-        let mut worker =
-            Worker { process, socket: BufReader::new(ours), directory: directory.clone(), poll };
+        let mut worker = Worker {
+            large_files: None,
+            process,
+            socket: BufReader::new(ours),
+            directory: directory.clone(),
+            poll,
+        };
         worker.ask(&Request::Start {
             subject: subject.clone(),
             directory,
@@ -96,6 +104,17 @@ impl<'a> Worker<'a> {
             bail!("a worker recorded nothing")
         };
         Ok(recorded)
+    }
+
+    pub(crate) fn check_files(&mut self, files: &Snapshot, check: Check) -> Result<Outcome> {
+        let Some(mut large_files) = self.large_files.take() else {
+            files.write_to(&self.state()).context("failed to write a crash state")?;
+            return self.check(check);
+        };
+        let home = self.directory.clone();
+        let outcome = large_files.check(&home, files, check, &mut |check| self.check(check));
+        self.large_files = Some(large_files);
+        outcome
     }
 
     pub(crate) fn check(&mut self, check: Check) -> Result<Outcome> {

@@ -81,7 +81,7 @@ fn a_crash_test_and_its_saved_state_still_fail() {
     require::fuse();
     let here = copy_of(&fixture("f65f71c", "crash"));
     here.schism("replay cause-1", 1);
-    here.schism("crash-points overwrite.yaml", 1);
+    here.schism("crash-points overwrite.yaml --no-call-stacks", 1);
 }
 
 #[test]

@@ -31,6 +31,9 @@ pub struct Commands {
     /// Whether failures before the first acknowledgement leave the verdict valid.
     #[serde(default)]
     pub accept_first_start_failures: bool,
+    /// Whether the check need not notice the loss of an acknowledged change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub consistency_only: bool,
     crash_recovery: Option<bool>,
     /// Causes that are reported as known, and do not fail the job.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -89,6 +92,10 @@ impl Commands {
             check: CommandLine::Script(check),
             ..Commands::default()
         }
+    }
+
+    pub(crate) fn has_setup(&self) -> bool {
+        self.setup.is_some()
     }
 
     /// Whether `text` is meant to be such a test, and not a suite.

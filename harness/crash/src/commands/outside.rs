@@ -21,6 +21,13 @@ fn walk(root: &Path, skipped: Option<&Path>) -> Vec<PathBuf> {
     found
 }
 
+/// Whether `file` belongs neither to the kernel, nor to Python's cache, nor to the worker with this `data`.
+pub(super) fn may_hold_data(file: &Path, data: &Path) -> bool {
+    !["/proc", "/sys"].iter().any(|it| file.starts_with(it))
+        && !file.iter().any(|it| it == "__pycache__")
+        && !["log", "output"].iter().any(|it| data.with_file_name(it) == file)
+}
+
 /// Returns a file below `root` that was written after `start`. `runs` holds schism's own files.
 pub(super) fn changed_below(
     root: &Path,

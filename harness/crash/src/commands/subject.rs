@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
+use itertools::Itertools as _;
 use results::printable::one_line;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::disk::{DataDirectory, MountedDisk};
@@ -20,6 +21,7 @@ use crate::{
 };
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
+const OUTSIDE_FILES_MAX: usize = 5;
 
 struct CommandSubject {
     commands: Commands,
@@ -53,7 +55,15 @@ impl CommandSubject {
         prints: Prints,
         detected: Option<i32>,
     ) -> Result<Outcome> {
-        let (kind, result) = match self.shell.run(line, prints)? {
+        let status = self.shell.run(line, prints)?;
+        // A shell reports signals and missing programs with the codes from 126 on.
+        let is_wrong_data = matches!(prints, Prints::Messages)
+            && self.commands.corruption_exit_code.is_some_and(|error| {
+                status
+                    .and_then(|it| it.code())
+                    .is_some_and(|code| code < 126 && code != i32::from(error.get()))
+            });
+        let (kind, result) = match status {
             Some(status) if status.success() => return Ok(None),
             Some(status) if detected.is_some() && status.code() == detected => {
                 (SymptomKind::Detected, "reported corruption".to_owned())
@@ -70,6 +80,7 @@ impl CommandSubject {
             kind,
             summary: format!("{name} {result}{}", last_line.unwrap_or_default()),
             detail,
+            is_wrong_data,
         }))
     }
 
@@ -85,6 +96,24 @@ impl CommandSubject {
         match self.run("the write after the recovery", write, Prints::Acknowledgements, None)? {
             None => self.read("the check after a further write"),
             failure => Ok(failure),
+        }
+    }
+
+    fn run_steps(&self, steps: &Steps) -> Result<Outcome> {
+        match (steps, &self.commands.write) {
+            (Steps::All, _) => self.read_write_read(),
+            (Steps::ReadCorrupted, _) => {
+                let detected = self.commands.corruption_exit_code.map(|it| it.get().into());
+                self.run("the check", &self.commands.check, Prints::Messages, detected)
+            }
+            (Steps::RecoverAndWrite, Some(write)) => {
+                if let Some(symptom) = self.read("the check")? {
+                    return Ok(Some(symptom));
+                }
+                self.disk().mark()?;
+                self.run("the write after the recovery", write, Prints::Acknowledgements, None)
+            }
+            (Steps::Recover | Steps::RecoverAndWrite, _) => self.read("the check"),
         }
     }
 
@@ -106,13 +135,17 @@ impl CommandSubject {
                 it.display()
             )
         });
-        let nearby = outside::changed_below(&std::env::current_dir()?, runs, start);
-        recorded.not_checked.extend(nearby.map(|it| {
-            format!(
-                "files outside $DATA, such as {}, which changed during the workload",
-                it.display()
-            )
-        }));
+        let mut files = self.disk().written_outside();
+        files.retain(|it| outside::may_hold_data(it, data));
+        if !recorded.sees_syncs {
+            files.extend(outside::changed_below(&std::env::current_dir()?, runs, start));
+        }
+        if !files.is_empty() {
+            let names = files.iter().take(OUTSIDE_FILES_MAX).map(|it| it.display()).join(", ");
+            recorded.not_checked.push(format!(
+                "files outside $DATA that the workload opened for writing, such as {names}"
+            ));
+        }
         Ok(())
     }
 
@@ -129,7 +162,7 @@ impl CommandSubject {
             (self.commands.write.is_none(), "writes after a recovery; add a `write` command"),
             (
                 !recorded.can_crash_recovery,
-                "crashes during recovery: `crash-recovery` is off, or the check fails when it is repeated",
+                "crashes during and after a recovery: `crash-recovery` is off, or the check fails when it is repeated",
             ),
         ];
         recorded.not_checked.extend(
@@ -166,7 +199,7 @@ impl Subject for CommandSubject {
         }
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
-        self.mount(options)?;
+        self.mount(RecorderOptions { watches_outside: !has_fault, ..options })?;
         // The times of files lag behind the system's clock.
         let (first, start) =
             (self.disk().mark()?, File::create(&self.shell.output)?.metadata()?.modified()?);
@@ -191,7 +224,7 @@ impl Subject for CommandSubject {
                 && recorded.is_repeatable
                 && recorded.can_crash_recovery;
             recorded.last = if crashes_write { after_write } else { recorded.restart };
-            self.disk().mark()?;
+            recorded.finish(self.disk())?;
         }
         fs::write(acknowledged, &*self.shell.terminal.output())?;
         Ok(recorded)
@@ -208,19 +241,13 @@ impl Subject for CommandSubject {
             .timeout
             .unwrap_or(DEFAULT_TIMEOUT)
             .min(check.timeout.unwrap_or(Duration::MAX));
-        match &check.steps {
-            Steps::All => self.read_write_read(),
-            Steps::ReadCorrupted => {
-                let detected = self.commands.corruption_exit_code.map(|it| it.get().into());
-                self.run("the check", &self.commands.check, Prints::Messages, detected)
-            }
-            Steps::RecordRecovery(options) => {
-                self.mount(options.clone())?;
-                let outcome = self.read("the check")?;
-                self.disk().mark()?;
-                Ok(outcome)
-            }
-        }
+        let Some(options) = &check.recorder else { return self.run_steps(&check.steps) };
+        self.mount(options.clone())?;
+        let outcome = self.run_steps(&check.steps)?;
+        self.disk().mark()?;
+        self.shell.data.unmount()?;
+        fs::write(options.directory.join(ACKNOWLEDGED), &*self.shell.terminal.output())?;
+        Ok(outcome)
     }
 
     fn save_evidence(&mut self, directory: &Path, _: &str) -> Result<()> {

@@ -40,7 +40,12 @@ impl SavedCause {
             rest.lines().take_while(|it| it.starts_with("   ")).map(str::trim).join(" ")
         });
         let summary = row.unwrap_or_else(|| "the state failed its check".to_owned());
-        Symptom { kind: SymptomKind::Violation, summary, detail: String::new() }
+        Symptom {
+            kind: SymptomKind::Violation,
+            summary,
+            detail: String::new(),
+            is_wrong_data: false,
+        }
     }
 
     /// Whether `symptom` is the saved one, apart from its numbers.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use self::attributes::Attributes;
 pub use self::cause::SavedCause;
-use crate::scratch::{Scratch, WORK};
+use crate::scratch::{Scratch, Storage, WORK};
 use crate::worker::Worker;
 use crate::{ACKNOWLEDGED, Check, Monitor, Outcome, Steps, SubjectSpec, UsageError};
 
@@ -119,14 +119,15 @@ impl SavedState {
         let mut scratch = Scratch::create(home.path())?;
         let own_path = std::mem::replace(&mut scratch.work, self.directory.with_file_name(WORK));
         let goes_on = || !monitor.is_stopped();
-        let mut worker = Worker::start(&subject, &scratch, &goes_on).or_else(|error| {
-            scratch.work = own_path;
-            Worker::start(&subject, &scratch, &goes_on).inspect(|_| {
-                monitor.note(&format!(
-                    "note: the data has another path than it had in the test: {error}"
-                ));
-            })
-        })?;
+        let mut worker =
+            Worker::start(&subject, &scratch, Storage::Memory, &goes_on).or_else(|error| {
+                scratch.work = own_path;
+                Worker::start(&subject, &scratch, Storage::Memory, &goes_on).inspect(|_| {
+                    monitor.note(&format!(
+                        "note: the data has another path than it had in the test: {error}"
+                    ));
+                })
+            })?;
         let data = directory.join(DATA);
         self.copy(&data, &worker.state())
             .with_context(|| format!("failed to copy {}", data.display()))?;
@@ -136,6 +137,7 @@ impl SavedState {
             position: u64::MAX,
             steps,
             timeout: None,
+            recorder: None,
         })
     }
 

@@ -9,7 +9,8 @@ use anyhow::{Context, Result};
 use results::shell_word;
 use sandbox::disk::recording::Snapshot;
 
-use super::trial::{Run, Trial, check_alone, check_files};
+use super::run::Run;
+use super::trial::{Trial, check_alone, check_files};
 use super::{Fault, lock};
 use crate::known::covering;
 use crate::report::{Cause, Status};
@@ -40,6 +41,8 @@ pub(super) struct Failure {
     pub(super) cause: usize,
     /// The cause that first showed its symptom.
     pub(super) symptom: usize,
+    /// Whether its state was saved to describe the cause.
+    pub(super) is_example: bool,
 }
 
 /// Indexes the report's causes.
@@ -59,7 +62,7 @@ pub(super) struct Candidate<'a> {
 
 impl Candidate<'_> {
     fn symptom_key(&self, symptom: &Symptom) -> String {
-        format!("{} {}", self.run.is_first_start(self.point), symptom.signature())
+        format!("{} {}", self.run.is_first_start(self.point), symptom.class())
     }
 }
 
@@ -71,15 +74,6 @@ impl Trial<'_> {
             seen.clear();
         }
         seen.get(&key).copied().or_else(|| seen.insert(key, Seen::Undecided))
-    }
-
-    /// Returns true once for each state that has passed.
-    pub(super) fn claim_recovery(&self, files: &Snapshot, position: u64) -> bool {
-        let mut seen = lock(&self.seen);
-        seen.get_mut(&(files.digest(), position))
-            .filter(|it| **it == Seen::Passed)
-            .map(|it| *it = Seen::Recovered)
-            .is_some()
     }
 
     /// Checks a state, and returns its violation. A new kind of timeout is confirmed with the full timeout.
@@ -107,8 +101,7 @@ impl Trial<'_> {
             "repeating a check with its full timeout".clone_into(&mut self.search.report().phase);
             outcome = attempt(None)?;
         }
-        let may_share_files = matches!(self.subject, crate::SubjectSpec::Commands(..))
-            && self.search.options.jobs > 1;
+        let may_share_files = self.subject.commands().is_some() && self.search.options.jobs > 1;
         if let Some(symptom) =
             outcome.as_mut().filter(|it| may_share_files && it.kind == SymptomKind::Violation)
             && self.first_cause_of(state, symptom).is_none()
@@ -143,13 +136,16 @@ impl Trial<'_> {
         self.search.report().causes[cause].status == Status::Known
     }
 
-    /// Counts a state under an earlier `cause`, and returns true, unless that is known only with other results.
+    /// Counts a state under an earlier `cause`, and returns true, unless that is known only with other results,
+    /// or has a milder symptom.
     pub(super) fn count_under(&self, cause: usize, symptom: &Symptom) -> bool {
         let cause = &mut self.search.report().causes[cause];
         let fits =
             cause.status != Status::Known || covering(cause.known.iter(), symptom) == cause.known;
+        let fits = fits && (cause.wrong_data || !symptom.is_wrong_data);
         if fits {
             cause.states += 1;
+            cause.add_symptom(symptom);
             cause.suggestion.add(Vec::new(), &symptom.results());
         }
         fits
@@ -198,7 +194,14 @@ impl Trial<'_> {
         let earlier = report.causes.get(at);
         let mut suggestion = earlier.map(|it| it.suggestion.clone()).unwrap_or_default();
         suggestion.add(cause.names(), &symptom.results());
-        if earlier.is_none_or(|it| cause.possible_on_ext4 && !it.possible_on_ext4) {
+        cause.wrong_data = symptom.is_wrong_data;
+        let severity = |it: &Cause| (it.possible_on_ext4, it.wrong_data);
+        let is_example = earlier.is_none_or(|it| severity(&cause) > severity(it));
+        if is_example {
+            cause.symptom_classes = vec![symptom.class()];
+            if let Some(earlier) = earlier {
+                cause.inherit_symptoms(earlier);
+            }
             cause.suggestion = suggestion;
             (cause.number, cause.states) = (at + 1, earlier.map_or(1, |it| it.states + 1));
             (cause.symptom, cause.output) = (symptom.summary, symptom.detail);
@@ -208,13 +211,14 @@ impl Trial<'_> {
             report.causes.resize_with((at + 1).max(index.by_key.len()), Cause::default);
             report.causes[at] = cause.clone();
             drop(report);
-            self.save(worker, state.files, &cause)
+            self.save(worker, state, &cause)
                 .with_context(|| format!("failed to save {}", cause.directory.display()))?;
         } else {
             report.causes[at].states += 1;
+            report.causes[at].add_symptom(&symptom);
             report.causes[at].suggestion = suggestion;
         }
-        Ok(Failure { cause: at, symptom: first })
+        Ok(Failure { cause: at, symptom: first, is_example })
     }
 
     fn set_status(&self, cause: &mut Cause, run: &Run) {
@@ -236,14 +240,12 @@ impl Trial<'_> {
         self.search.report().unknown.insert(doubt.to_owned());
     }
 
-    fn save(&self, worker: &mut Worker<'_>, files: &Snapshot, cause: &Cause) -> Result<()> {
+    fn save(&self, worker: &mut Worker<'_>, state: Candidate<'_>, cause: &Cause) -> Result<()> {
         self.search.monitor.note(&format!("found cause {}: {}", cause.number, cause.heading()));
         let _ = std::fs::remove_dir_all(&cause.directory);
-        files.write_to(&cause.directory.join(DATA))?;
-        std::fs::write(
-            cause.directory.join("cause.txt"),
-            cause.text(&self.search.report(), results::Style::PLAIN),
-        )?;
+        state.files.write_to(&cause.directory.join(DATA))?;
+        state.run.write_trace(&cause.directory.join("trace.txt"))?;
+        cause.write_text(&self.search.report())?;
         SavedState::write(
             &cause.directory,
             self.subject,

@@ -9,8 +9,10 @@ use rand::RngExt;
 use sandbox::disk::recording::{Block, Corruption};
 use sandbox::seed::Seed;
 
+use super::budget::Stage;
 use super::causes::Candidate;
-use super::trial::{Run, Task, Trial};
+use super::run::Run;
+use super::trial::{Task, Trial};
 use crate::report::{Cause, LostData};
 use crate::worker::Worker;
 
@@ -31,8 +33,9 @@ impl Trial<'_> {
         }
         let mut by_rank = BTreeMap::<usize, Vec<Target<'_>>>::new();
         for (point, files) in &states {
-            for file in
-                files.blocks(&self.search.options.pattern)?.chunk_by(|a, b| a.path == b.path)
+            for file in files
+                .blocks(&self.search.options.pattern, u64::MAX)?
+                .chunk_by(|a, b| a.path == b.path)
             {
                 for (index, block) in file.iter().cloned().enumerate() {
                     self.search.report().plan(block.shape(), 1, usize::from(FLIPS) + 1);
@@ -48,12 +51,21 @@ impl Trial<'_> {
         if by_rank.is_empty() {
             self.report_no("file with data");
         }
-        let required = by_rank.range(..self.search.options.depth).map(|(_, it)| it.len()).sum();
+        let required: usize =
+            by_rank.range(..self.search.options.depth).map(|(_, it)| it.len()).sum();
         let targets: Vec<_> = by_rank.into_values().flatten().collect();
         self.corrupt_all(&targets[..required], None)?;
-        self.end_required();
-        self.corrupt_all(&targets[required..], None)?;
-        for round in 0.. {
+        self.enter(Stage::Extra);
+        let blocks = |states: usize| states / (usize::from(FLIPS) + 1);
+        let extra = targets.len().min(required + blocks(self.budget().systematic_states));
+        self.corrupt_all(&targets[required..extra], None)?;
+        self.corrupt_all(
+            &targets[..targets.len().min(blocks(self.budget().random_states))],
+            Some(0),
+        )?;
+        self.enter(Stage::Optional);
+        self.corrupt_all(&targets[extra..], None)?;
+        for round in 1.. {
             let before = self.search.report().distinct_states;
             self.corrupt_all(&targets, Some(round))?;
             if self.search.report().distinct_states == before {
@@ -75,7 +87,7 @@ impl Trial<'_> {
                 .collect();
             Ok(Box::new(move |worker: &mut Worker<'_>| {
                 for (index, corruption) in
-                    corruptions.into_iter().enumerate().take_while(|_| self.has_time())
+                    corruptions.into_iter().enumerate().take_while(|_| self.has_budget())
                 {
                     let is_new = self.corrupt(worker, target, corruption)?;
                     match round {
@@ -96,8 +108,8 @@ impl Trial<'_> {
         corruption: Corruption,
     ) -> Result<bool> {
         let mut files = intact.files.clone();
-        let bytes = files.corrupt(block, corruption);
-        if self.claim((files.digest(), intact.run.position(intact.point))).is_some() {
+        let bytes = files.corrupt(block, corruption)?;
+        if self.claim(intact.run.key(&files, intact.point)).is_some() {
             return Ok(false);
         }
         let state = Candidate { files: &files, ..*intact };

@@ -4,15 +4,20 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use itertools::Itertools as _;
+use results::printable::one_line;
 use sandbox::disk::recording::{CrashPoint, CrashState, Loss, LossKind, Model, Recording};
 
+use super::run::Run;
 use crate::report::{Cause, Fate, LostData, TraceLine};
 
 /// How many losses are listed.
 const LOSSES_MAX: usize = 4;
+/// How many lines of output are shown between two operations.
+const OUTPUT_LINES_MAX: usize = 4;
 
 /// A crash, and the state that it leaves.
 pub(super) struct Crash<'a> {
+    pub(super) run: &'a Run,
     pub(super) point: &'a CrashPoint<'a>,
     pub(super) losses: &'a [Loss],
     pub(super) state: CrashState,
@@ -24,14 +29,20 @@ impl Crash<'_> {
         let recording = self.point.recording;
         let survivor = self.survivor();
         let first_crash = first.map(|it| {
+            let is_kill =
+                self.point.unsynced().first().is_some_and(|oldest| *oldest < it.point.index);
+            let kill = is_kill
+                .then(|| "a kill, so its unsynced changes stayed in the page cache".to_owned());
             let losses =
                 it.losses.iter().take(LOSSES_MAX).map(|loss| loss.describe(it.point.recording));
-            [it.moment()].into_iter().chain(losses).join("; ")
+            [it.moment()].into_iter().chain(losses).chain(kill).join("; ")
         });
         Ok(Cause {
             title: self.title(),
-            possible_on_ext4: self.is_possible_on_ext4()?
-                && first.map_or(Ok(true), Crash::is_possible_on_ext4)?,
+            possible_on_ext4: first.map_or(Ok(true), Crash::is_possible_on_ext4)?
+                && self.is_possible_on_ext4()?,
+            is_during_recovery: first.is_some() && self.is_during_recovery(),
+            repair: self.repair(),
             first_crash,
             crash: self.moment(),
             losses: self
@@ -42,13 +53,25 @@ impl Crash<'_> {
                 .collect(),
             lost_operations: self.state.lost.len(),
             survived: survivor.map(|it| format!("#{it} {}", recording.operations[it])),
-            trace: self.trace(),
+            trace: self.trace(first),
             ..Cause::default()
         })
     }
 
+    /// Whether the recovery alone has led to the state, without a later write or a change from before the restart.
+    fn is_during_recovery(&self) -> bool {
+        let recovery = self.run.facts.first..self.run.facts.ready;
+        self.losses.iter().all(|it| recovery.contains(&it.operation))
+            && (!self.losses.is_empty() || self.last_surviving_change() < Some(recovery.end))
+    }
+
+    pub(super) fn last_surviving_change(&self) -> Option<usize> {
+        (self.point.recording.restart_index()..self.point.index)
+            .rfind(|it| self.is_surviving_change(*it))
+    }
+
     /// Returns a later change that has reached the disk: the next rename or removal, which may commit, or else the last.
-    fn survivor(&self) -> Option<usize> {
+    pub(super) fn survivor(&self) -> Option<usize> {
         let mut later = (self.losses.first()?.operation..self.point.index)
             .filter(|it| self.is_surviving_change(*it));
         later
@@ -86,10 +109,7 @@ impl Crash<'_> {
 
     fn title_without_losses(&self) -> String {
         let operations = &self.point.recording.operations;
-        match (0..self.point.index)
-            .rfind(|it| self.is_surviving_change(*it))
-            .and_then(|it| operations[it].shape())
-        {
+        match self.last_surviving_change().and_then(|it| operations[it].shape()) {
             Some(shape) => format!("crash after `{shape}`, with nothing lost"),
             None => "crash before the first change".to_owned(),
         }
@@ -123,7 +143,7 @@ impl Crash<'_> {
     }
 
     /// Lists the operations around each loss, and those before the crash.
-    fn trace(&self) -> Vec<TraceLine> {
+    fn trace(&self, first: Option<&Crash<'_>>) -> Vec<TraceLine> {
         let (operations, end) = (&self.point.recording.operations, self.point.index);
         let around = self
             .losses
@@ -131,13 +151,29 @@ impl Crash<'_> {
             .take(LOSSES_MAX)
             .flat_map(|it| it.operation.saturating_sub(4)..end.min(it.operation + 5));
         let shown: BTreeSet<usize> = around.chain(end.saturating_sub(8)..=end).collect();
+        let restart = first.and_then(|first| {
+            (first.point.index..=end).find(|it| *it == end || !operations[*it].path().is_empty())
+        });
         let line = |index: usize| TraceLine {
             index,
             operation: operations[index].to_string(),
+            called_by: operations[index].caller.as_ref().map(ToString::to_string),
             follows_gap: index > 0 && !shown.contains(&(index - 1)),
-            follows_progress: index > 0
-                && operations[index].position > operations[index - 1].position,
-            fate: match self.state.lost.get(&index) {
+            follows_restart: restart == Some(index),
+            follows_progress: !self.run.lines_before(index).is_empty(),
+            output: self
+                .run
+                .lines_before(index)
+                .iter()
+                .tail(OUTPUT_LINES_MAX)
+                .map(|it| one_line(it, 200))
+                .collect(),
+            fate: match self
+                .state
+                .lost
+                .get(&index)
+                .or(first.and_then(|it| it.state.lost.get(&index)))
+            {
                 _ if index == end => Fate::Crash,
                 Some(LossKind::Whole) => Fate::Lost,
                 Some(_) => Fate::Torn,

@@ -10,10 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use sandbox::disk::recording::{CrashPoint, CrashState, Loss, Operation};
 
+use super::budget::Stage;
 use super::causes::Candidate;
 use super::explanation::Crash;
+use super::run::Run;
 use super::schedule::Schedule;
-use super::trial::{Run, Task, Trial};
+use super::trial::{Task, Trial};
 use crate::report::Cause;
 use crate::worker::Worker;
 
@@ -45,15 +47,19 @@ impl Trial<'_> {
                 STATES,
             );
         }
-        let optional = fsyncs.split_off(&options.depth);
-        for fsyncs in [fsyncs, optional] {
+        let rest: Vec<usize> = fsyncs.split_off(&options.depth).into_values().flatten().collect();
+        let required: Vec<usize> = fsyncs.into_values().flatten().collect();
+        let (extra, optional) = rest.split_at(rest.len().min(self.budget().failed_fsyncs));
+        for (stage, fsyncs) in
+            [(Stage::Required, &required[..]), (Stage::Extra, extra), (Stage::Optional, optional)]
+        {
+            self.enter(stage);
             let task = |index| {
                 Ok(Box::new(move |worker: &mut Worker<'_>| {
                     self.fail_fsync(worker, &operations[..=index])
                 }) as Task<'_>)
             };
-            self.for_each(&mut fsyncs.into_values().flatten().map(task))?;
-            self.end_required();
+            self.for_each(&mut fsyncs.iter().copied().map(task))?;
         }
         if self.search.report().points.checked == 0 {
             self.report_no("fsync");
@@ -105,6 +111,7 @@ impl Trial<'_> {
             }
             let losses: Vec<Loss> = lost.into_keys().map(Loss::whole).collect();
             let crash = Crash {
+                run,
                 point: &point,
                 losses: &losses,
                 state: point.apply(if is_eviction { &[] } else { &losses })?,
@@ -145,6 +152,7 @@ impl Trial<'_> {
             run.facts.restart,
         )?;
         let crash = Crash {
+            run,
             point: &point,
             losses: &[],
             state: CrashState { snapshot: point.cached.clone(), lost: BTreeMap::new() },
@@ -169,5 +177,10 @@ impl Trial<'_> {
 fn explain(crash: &Crash<'_>, failed: usize, then: &str) -> Result<Cause> {
     let (fsync, cause) = (&crash.point.recording.operations[failed], crash.explain(None)?);
     let title = format!("failed `{}`, {then}", fsync.shape().unwrap_or_default());
-    Ok(Cause { title, crash: format!("{}, following #{failed} {fsync}", cause.crash), ..cause })
+    Ok(Cause {
+        title,
+        crash: format!("{}, following #{failed} {fsync}", cause.crash),
+        repair: None,
+        ..cause
+    })
 }

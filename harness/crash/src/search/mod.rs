@@ -1,15 +1,23 @@
 //! Chooses the states to check, and collects the results.
 //!
-//! The *required* states are those of a survey, and up to a depth that the user sets; a search that does not finish them is never valid. The remaining
-//! time goes to deeper ones, and then to random combinations.
+//! The *required* states are those of a survey, and up to a depth that the user sets; a search that does not finish
+//! them is never valid. A fixed number of deeper and of random ones follows, and more until any time limit.
 
+mod budget;
 mod causes;
+mod control;
 mod corruption;
 mod explanation;
 mod fsync_errors;
 mod point_checker;
 mod power_loss;
+mod recovery;
+mod repair;
+mod run;
 mod schedule;
+mod stacks;
+mod symptoms;
+mod trace;
 mod trial;
 
 use std::path::PathBuf;
@@ -45,6 +53,7 @@ pub enum Fault {
 
 /// The options of a search.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Options {
     /// The name in reports.
     pub suite: String,
@@ -60,6 +69,10 @@ pub struct Options {
     pub is_depth_required: bool,
     /// How many of those must have their recovery crashed too.
     pub recovery_depth: usize,
+    /// Whether a fixed number of deeper and of random states follows.
+    pub has_extra_states: bool,
+    /// Whether causes get call stacks.
+    pub has_call_stacks: bool,
     /// Whether failures before the first acknowledgement leave the verdict valid.
     pub accepts_first_start: bool,
     /// The failures that neither end the search nor fail the job.
@@ -128,15 +141,20 @@ impl<'a> Search<'a> {
         lock(&self.report)
     }
 
-    /// Records `subject`, and checks its required states. With a `budget`, it goes on until that time is used up.
-    pub fn run(&self, subject: &SubjectSpec, seed: u64, budget: Option<Duration>) -> Result<()> {
+    /// Records `subject`, and checks its required states. With a `time_limit`, it goes on until that time is used up.
+    pub fn run(
+        &self,
+        subject: &SubjectSpec,
+        seed: u64,
+        time_limit: Option<Duration>,
+    ) -> Result<()> {
         let poll = || {
             self.monitor.show_status(&|| {
                 format!("{} s  {}", self.start.elapsed().as_secs(), self.report().status())
             });
             !self.monitor.is_stopped()
         };
-        let mut trial = Trial::new(self, subject, seed, budget, &poll);
+        let mut trial = Trial::new(self, subject, seed, time_limit, &poll);
         match trial.run() {
             Err(error) if error.is::<Stopped>() && trial.is_past_required() => {}
             Err(error) if error.is::<Stopped>() => {

@@ -9,8 +9,10 @@ use sandbox::disk::recording::{CrashPoint, Loss, LossKind, Snapshot};
 use super::causes::{Candidate, Failure, Seen};
 use super::explanation::Crash;
 use super::lock;
-use super::trial::{Run, Trial, check_files};
-use crate::report::Cause;
+use super::run::Run;
+use super::symptoms::{self, Example};
+use super::trial::{Trial, check_files};
+use crate::report::{Cause, Status};
 use crate::worker::Worker;
 use crate::{Steps, Symptom};
 
@@ -22,7 +24,7 @@ const REDUCTIONS_MAX: usize = 40;
 pub(super) enum Origin<'a> {
     Systematic,
     Random,
-    /// It was left by a second crash, during the recovery from this one.
+    /// It was left by a second crash, during or after the recovery from this one.
     Recovery(&'a Crash<'a>),
 }
 
@@ -47,8 +49,7 @@ impl<'a, 't> PointChecker<'a, 't> {
     }
 
     fn candidate<'f>(&'f self, files: &'f Snapshot) -> Candidate<'f> {
-        let point = self.first_crash().map_or(self.point, |first| first.point).index;
-        Candidate { run: self.run, point, files }
+        Candidate { run: self.run, point: self.point.index, files }
     }
 
     fn first_crash(&self) -> Option<&Crash<'a>> {
@@ -56,9 +57,10 @@ impl<'a, 't> PointChecker<'a, 't> {
     }
 
     pub(super) fn check(&mut self, worker: &mut Worker<'_>, losses: &[Loss]) -> Result<()> {
-        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
+        let crash =
+            Crash { run: self.run, point: self.point, losses, state: self.point.apply(losses)? };
         let state = self.candidate(&crash.state.snapshot);
-        let key = (state.files.digest(), self.run.position(state.point));
+        let key = self.run.key(state.files, state.point);
         let seen = if let Some(seen) = self.trial.claim(key) {
             seen
         } else {
@@ -105,12 +107,13 @@ impl<'a, 't> PointChecker<'a, 't> {
             if let Some(cause) = included.map(|(_, it)| it.cause).or(guess)
                 && self.trial.count_under(cause, &symptom)
             {
-                return Ok(Failure { cause, symptom: first });
+                return Ok(Failure { cause, symptom: first, is_example: false });
             }
         }
         let known_part = self.find_known_part(worker, crash, &symptom)?;
         let losses = &known_part.unwrap_or_else(|| self.reduce(worker, crash, &symptom));
-        let crash = Crash { point: self.point, losses, state: self.point.apply(losses)? };
+        let crash =
+            Crash { run: self.run, point: self.point, losses, state: self.point.apply(losses)? };
         let cause = self.explain(&crash)?;
         let failure = self.trial.add_failure(
             worker,
@@ -118,10 +121,36 @@ impl<'a, 't> PointChecker<'a, 't> {
             cause,
             symptom,
         )?;
+        if failure.is_example {
+            self.plan_follow_up(&crash, failure.cause)?;
+        }
         if let [loss] = &losses[..] {
             self.failures.push((Some(loss.operation), failure));
         }
         Ok(failure)
+    }
+
+    /// Queues the call stacks of the `crash` that describes a cause, and the search for a worse symptom.
+    fn plan_follow_up(&self, crash: &Crash<'_>, cause: usize) -> Result<()> {
+        let is_violation = |it: &&Cause| it.status == Status::Violation;
+        if self.trial.search.report().causes[cause].status != Status::Violation {
+            return Ok(());
+        }
+        if self.trial.search.options.has_call_stacks {
+            let wanted = crash.wanted_stacks(self.first_crash())?;
+            lock(&self.trial.wanted_stacks).insert(cause, wanted);
+        }
+        let earlier =
+            self.trial.search.report().causes[..cause].iter().filter(is_violation).count();
+        if earlier < symptoms::CAUSES_MAX && self.first_crash().is_none() {
+            lock(&self.trial.examples).push(Example {
+                cause,
+                model: self.point.model,
+                point: self.point.index,
+                losses: crash.losses.to_vec(),
+            });
+        }
+        Ok(())
     }
 
     fn has_known_causes(&self) -> bool {
@@ -156,8 +185,12 @@ impl<'a, 't> PointChecker<'a, 't> {
         for losses in
             [Vec::new()].into_iter().chain(singles.take(REDUCTIONS_MAX).map(|it| vec![it]))
         {
-            let part =
-                Crash { point: self.point, losses: &losses, state: self.point.apply(&losses)? };
+            let part = Crash {
+                run: self.run,
+                point: self.point,
+                losses: &losses,
+                state: self.point.apply(&losses)?,
+            };
             // A loss that takes others along may owe its failure to one of those.
             let is_minimal = part.state.lost.len() <= 1;
             if !is_minimal || self.explain(&part)?.matching(entries, symptom).is_empty() {
@@ -182,7 +215,7 @@ impl<'a, 't> PointChecker<'a, 't> {
             Steps::All,
             self.trial.quick_timeout,
         );
-        matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.signature() == symptom.signature())
+        matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.class() == symptom.class())
     }
 
     /// Drops the losses without which the state still fails in the same way. `worker` checks the result last.

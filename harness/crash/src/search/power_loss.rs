@@ -1,38 +1,36 @@
-//! Checks the states that a crash at each point can leave, and crashes their recovery too.
+//! Checks the states that a crash at each point can leave.
 //!
 //! Under the POSIX model, each pass first covers the states of ext4. A failure is thus marked as possible on ext4
 //! whenever one of those shows it.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::Result;
-use sandbox::disk::FilePattern;
-use sandbox::disk::recording::{CrashPoint, Loss, Model, Operation, Recording};
+use rand::seq::SliceRandom;
+use sandbox::disk::recording::CrashPoint;
 use sandbox::seed::Seed;
 
-use super::explanation::Crash;
+use super::Fault;
+use super::budget::Stage;
 use super::point_checker::{Origin, PointChecker};
+use super::recovery::Recoveries;
+use super::run::Run;
 use super::schedule::{Point, Schedule, depths};
-use super::trial::{Run, Stage, Task, Trial, check_files};
-use super::{Fault, lock};
-use crate::Steps;
+use super::trial::{Task, Trial};
 use crate::worker::Worker;
 
 /// Random states at each point in a round.
 const DRAWS: usize = 8;
 /// The random states count as exhausted after this many rounds without a new one.
 const EMPTY_ROUNDS: u64 = 8;
-/// How many states with similar losses have their recovery recorded, for each level of depth.
-const SIMILAR_LOSSES: usize = 4;
 
 struct Enumeration<'a, 't> {
     trial: &'a Trial<'t>,
     run: &'a Run,
     schedule: Schedule,
-    /// How many recoveries were recorded after each kind of loss, and crashed with each set of operations.
-    recoveries: Mutex<HashMap<String, usize>>,
+    recoveries: Recoveries<'a, 't>,
 }
 
 type Visit<'v> = &'v (dyn Fn(&mut Worker<'_>, &CrashPoint<'_>, &Point) -> Result<()> + Sync);
@@ -50,27 +48,40 @@ impl Trial<'_> {
             self.report_no("file operation");
             return Ok(());
         }
-        let enumeration = Enumeration { trial: self, run, schedule, recoveries: Mutex::default() };
+        let recoveries = Recoveries { trial: self, run, turns: Mutex::default() };
+        let mut enumeration = Enumeration { trial: self, run, schedule, recoveries };
         enumeration.count_all()?;
         enumeration.survey(false)?;
         if !options.accepts_first_start {
             enumeration.survey(true)?;
         }
+        enumeration.follow_up_causes()?;
         if !options.is_depth_required && options.fault != Fault::Kill {
             self.enter(Stage::DefaultDepth);
         }
         let result = enumeration.check_to_depth();
-        if !self.has_time() {
-            let limit = "some kinds of single losses and of crashes during recovery, for lack of time; --depth alone checks them";
-            self.search.report().not_checked.insert(limit.to_owned());
+        if !self.has_budget() {
+            self.note_not_checked("some kinds of single losses and of crashes during recovery; --depth alone checks them");
         }
         result?;
-        self.end_required();
-        enumeration.check_optional()
+        self.enter(Stage::Extra);
+        enumeration.check_extra()?;
+        enumeration.follow_up_causes()?;
+        self.enter(Stage::Optional);
+        if self.has_budget() {
+            enumeration.check_optional()?;
+        }
+        Ok(())
     }
 }
 
 impl Enumeration<'_, '_> {
+    /// Is called between the stages, because a time limit leaves no time at the end.
+    fn follow_up_causes(&self) -> Result<()> {
+        self.trial.look_for_wrong_data(self.run, &self.schedule)?;
+        self.trial.add_stacks(self.run)
+    }
+
     fn check_to_depth(&self) -> Result<()> {
         let options = &self.trial.search.options;
 
@@ -80,8 +91,42 @@ impl Enumeration<'_, '_> {
                 self.check_points(depth, true)?;
             }
             if depth == 1 || options.recovery_depth > 1 {
-                self.crash_recoveries(depth)?;
+                self.recoveries.crash(&self.schedule, depth)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Checks the states of the budget, which are the same at every depth.
+    fn check_extra(&self) -> Result<()> {
+        if !self.trial.has_budget() {
+            return Ok(());
+        }
+        let budget = self.trial.budget();
+        let mut points: Vec<&Point> = self.schedule.points.iter().collect();
+        points.sort_by_key(|it| it.rank);
+        let mut states = 0;
+        let excess = points.iter().find(|it| {
+            states += it.states;
+            states > budget.systematic_states
+        });
+        let depth = excess.map_or(usize::MAX, |it| it.rank);
+        self.check_points(depth, false)?;
+        self.check_points(
+            if self.trial.search.options.accepts_first_start { 1 } else { depth },
+            true,
+        )?;
+        if self.trial.subject.commands().is_some() {
+            self.recoveries.crash(&self.schedule, 2)?;
+        }
+
+        // With one way to lose one change, there is nothing to combine.
+        points.retain(|it| it.states > 2);
+        points.shuffle(&mut Seed(self.trial.seed).stream("random-points"));
+        let visits = budget.random_states / DRAWS;
+        let chosen: BTreeSet<usize> = points.iter().take(visits).map(|it| it.index).collect();
+        for round in 0..visits.checked_div(chosen.len()).unwrap_or(0) {
+            self.check_random(&format!("extra-{round}"), &|it| chosen.contains(&it.index))?;
         }
         Ok(())
     }
@@ -91,14 +136,16 @@ impl Enumeration<'_, '_> {
         for depth in depths(options.depth.saturating_mul(4), all) {
             self.check_points(depth, false)?;
             self.check_points(if options.accepts_first_start { 1 } else { depth }, true)?;
+            self.follow_up_causes()?;
         }
 
         let (mut recovery_depths, mut last_new) = (depths(4, all), 0);
-        for round in 0.. {
+        for round in 0_u64.. {
             let (before, depth) =
                 (self.trial.search.report().distinct_states, recovery_depths.next());
-            self.check_random(round)?;
-            depth.map_or(Ok(()), |depth| self.crash_recoveries(depth))?;
+            self.check_random(&round.to_string(), &|it| it.states > 2)?;
+            depth.map_or(Ok(()), |depth| self.recoveries.crash(&self.schedule, depth))?;
+            self.follow_up_causes()?;
             if depth.is_some() || self.trial.search.report().distinct_states > before {
                 last_new = round;
             } else if round >= last_new + EMPTY_ROUNDS {
@@ -108,31 +155,15 @@ impl Enumeration<'_, '_> {
         Ok(())
     }
 
-    fn models(&self) -> Vec<Model> {
-        let model = self.trial.search.options.model;
-        let mut models = vec![Model { posix: false, ..model }, model];
-        models.dedup();
-        models
-    }
-
     fn loses_nothing(&self) -> bool {
         self.trial.search.options.fault == Fault::Kill
     }
 
     fn state_count(&self, crash: &CrashPoint<'_>) -> usize {
-        if self.loses_nothing() { 1 } else { crash.systematic_count() }
-    }
-
-    fn loss_sets(
-        &self,
-        crash: &CrashPoint<'_>,
-        schedule: &Schedule,
-        depth: usize,
-    ) -> Vec<Vec<Loss>> {
         if self.loses_nothing() {
-            vec![Vec::new()]
+            1
         } else {
-            crash.systematic(0..depth.div_ceil(2), &schedule.classes)
+            crash.systematic_count() + crash.sole_survivor_count()
         }
     }
 
@@ -146,16 +177,18 @@ impl Enumeration<'_, '_> {
     }
 
     /// Enters all points and their systematic states into the report.
-    fn count_all(&self) -> Result<()> {
-        for model in self.models() {
+    fn count_all(&mut self) -> Result<()> {
+        for model in self.trial.models() {
             let mut crash = CrashPoint::first(&self.run.recording, model);
-            for point in self.schedule.points.iter().filter(|it| !self.is_accepted(it)) {
+            for at in 0..self.schedule.points.len() {
+                let point = &self.schedule.points[at];
+                if self.is_accepted(point) {
+                    continue;
+                }
                 crash.advance_to(point.index)?;
-                self.trial.search.report().plan(
-                    self.row(point),
-                    usize::from(!model.posix),
-                    self.state_count(&crash),
-                );
+                let states = self.state_count(&crash);
+                self.trial.search.report().plan(self.row(point), usize::from(!model.posix), states);
+                self.schedule.points[at].states = states;
             }
         }
         Ok(())
@@ -170,7 +203,7 @@ impl Enumeration<'_, '_> {
     ) -> Result<()> {
         let points: Vec<&Point> = self.schedule.points.iter().filter(|it| wanted(it)).collect();
         let need = if self.trial.is_past_required() { "optional" } else { "required" };
-        for model in self.models() {
+        for model in self.trial.models() {
             let mut cursor = CrashPoint::first(&self.run.recording, model);
             self.trial.for_each(&mut points.iter().zip(1..).map(|(&point, number)| {
                 self.trial.search.report().phase =
@@ -193,7 +226,7 @@ impl Enumeration<'_, '_> {
         };
         self.sweep("survey", &wanted, &|worker, crash, point| {
             let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
-            for losses in crash.most_telling().iter().take_while(|_| self.trial.has_time()) {
+            for losses in crash.most_telling().iter().take_while(|_| self.trial.has_budget()) {
                 checker.check(worker, losses)?;
                 self.count(crash, point, 0);
             }
@@ -226,12 +259,12 @@ impl Enumeration<'_, '_> {
                 let mut checker =
                     PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
                 for (index, losses) in
-                    self.loss_sets(crash, &self.schedule, depth).iter().enumerate()
+                    self.trial.loss_sets(crash, &self.schedule.classes, depth).enumerate()
                 {
-                    if !self.trial.has_time() {
+                    if !self.trial.has_budget() {
                         break;
                     }
-                    checker.check(worker, losses)?;
+                    checker.check(worker, &losses)?;
                     self.count(crash, point, index);
                 }
                 Ok(())
@@ -239,109 +272,14 @@ impl Enumeration<'_, '_> {
         )
     }
 
-    fn check_random(&self, round: u64) -> Result<()> {
-        self.sweep(
-            "random",
-            &|it| !self.loses_nothing() && !self.is_accepted(it),
-            &|worker, crash, point| {
-                let mut rng =
-                    Seed(self.trial.seed).stream(&format!("crash-states/{round}/{}", point.index));
-                let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Random);
-                (0..DRAWS)
-                    .take_while(|_| self.trial.has_time())
-                    .try_for_each(|_| checker.check(worker, &crash.random(&mut rng)))
-            },
-        )
-    }
-
-    fn crash_recoveries(&self, depth: usize) -> Result<()> {
-        let wanted = |it: &Point| {
-            self.run.facts.can_crash_recovery
-                && it.rank < depth
-                && !self.run.is_first_start(it.index)
-        };
-        self.sweep("recoveries", &wanted, &|worker, point, _| {
-            for losses in self
-                .loss_sets(point, &self.schedule, depth)
-                .iter()
-                .take_while(|_| self.trial.has_time())
-            {
-                let crash = Crash { point, losses, state: point.apply(losses)? };
-                // Recording costs more than a check, and similar losses need similar repairs.
-                let kinds: Vec<_> = losses
-                    .iter()
-                    .take(2)
-                    .map(|it| (it.kind, self.schedule.classes[it.operation]))
-                    .collect();
-                let is_rare = |count: usize| losses.is_empty() || count < SIMILAR_LOSSES * depth;
-                let mut recoveries = lock(&self.recoveries);
-                let count = recoveries.entry(format!("{:?} {kinds:?}", point.model)).or_default();
-                if !is_rare(*count)
-                    || !self
-                        .trial
-                        .claim_recovery(&crash.state.snapshot, self.run.position(point.index))
-                {
-                    continue;
-                }
-                *count += 1;
-                drop(recoveries);
-                let options = self.trial.recorder_options();
-                let check =
-                    self.run.check_at(point.index, Steps::RecordRecovery(options.clone()), None);
-                // The state has passed already. If this start fails, so does the state that it ends in.
-                check_files(worker, &crash.state.snapshot, check)?;
-                self.crash_recovery(worker, &crash, &Recording::open(&options.directory)?, depth)?;
-                std::fs::remove_dir_all(&options.directory)?;
-            }
-            Ok(())
+    fn check_random(&self, round: &str, wanted: &(dyn Fn(&Point) -> bool + Sync)) -> Result<()> {
+        self.sweep("random", wanted, &|worker, crash, point| {
+            let mut rng =
+                Seed(self.trial.seed).stream(&format!("crash-states/{round}/{}", point.index));
+            let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Random);
+            (0..DRAWS)
+                .take_while(|_| self.trial.has_budget())
+                .try_for_each(|_| checker.check(worker, &crash.random(&mut rng)))
         })
-    }
-
-    /// Checks the states of the `recovery` from `first`, unless enough similar recoveries or points were checked.
-    fn crash_recovery(
-        &self,
-        worker: &mut Worker<'_>,
-        first: &Crash<'_>,
-        recovery: &Recording,
-        depth: usize,
-    ) -> Result<()> {
-        let shapes: BTreeSet<String> =
-            recovery.operations.iter().filter_map(Operation::shape).collect();
-        let has_turn = |kind: String| {
-            let mut counts = lock(&self.recoveries);
-            let count = counts.entry(format!("{:?} {kind}", first.point.model)).or_default();
-            let has_turn = *count <= depth;
-            *count += usize::from(has_turn);
-            has_turn
-        };
-        if !has_turn(format!("{shapes:?}")) {
-            return Ok(());
-        }
-        let schedule = Schedule::new(
-            recovery,
-            0..=recovery.operations.len() - 1,
-            &FilePattern::default(),
-            self.trial.seed,
-        )?;
-        let mut second = CrashPoint::first(recovery, first.point.model);
-        for point in schedule.points.iter().filter(|it| it.rank < depth) {
-            let context: Vec<_> = recovery.operations[..point.index]
-                .iter()
-                .rev()
-                .filter_map(Operation::shape)
-                .take(2)
-                .collect();
-            if !has_turn(format!("{context:?} {:?}", recovery.operations[point.index].shape())) {
-                continue;
-            }
-            second.advance_to(point.index)?;
-            let mut checker =
-                PointChecker::new(self.trial, self.run, &second, Origin::Recovery(first));
-            let sets = self.loss_sets(&second, &schedule, depth);
-            sets.iter()
-                .take_while(|_| self.trial.has_time())
-                .try_for_each(|losses| checker.check(worker, losses))?;
-        }
-        Ok(())
     }
 }

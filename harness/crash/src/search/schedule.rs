@@ -17,6 +17,8 @@ use sandbox::seed::Seed;
 pub(super) struct Point {
     pub(super) index: usize,
     pub(super) rank: usize,
+    /// How many systematic states it has, once they are counted.
+    pub(super) states: usize,
     /// How many of its systematic states were checked under ext4 and under POSIX.
     pub(super) checked: [AtomicUsize; 2],
 }
@@ -59,6 +61,7 @@ impl Schedule {
         let points = ranks.into_iter().map(|(index, rank)| Point {
             index,
             rank,
+            states: 0,
             checked: Default::default(),
         });
         Ok(Schedule { points: points.collect(), classes })

@@ -27,7 +27,8 @@ use crate::trials::crash_points::server::needs_live_runs;
 
 const HOW: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
-The states up to --depth come first. Others follow until --time-limit; with neither, for 30s.
+The states up to --depth come first. Unless that is given as 1 or 2, a fixed number of deeper
+and random states follows. With --time-limit, the search goes on until then.
 A cluster gets a live run for each state, until one fails.
 A suite's first `crash-point` supplies the nodes, files and defaults. Other faults are left out.
 
@@ -38,6 +39,7 @@ Examples:
 
 Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one was not decided.";
 
+const DEFAULT_DEPTH: u64 = 2;
 /// A workload repeats its operations, whereas each one of a command may matter.
 const COMMAND_DEPTH: u64 = 100;
 /// Lets an acknowledgement that does not wait for an fsync overtake it.
@@ -88,13 +90,19 @@ pub(crate) struct CrashPointsArguments {
     /// Failures before the first acknowledgement leave the verdict valid
     #[arg(long)]
     accept_first_start_failures: bool,
+    /// The check need not notice the loss of an acknowledged change
+    #[arg(long)]
+    consistency_only: bool,
+    /// Skip the second recording, in which gdb takes the call stacks of each cause
+    #[arg(long)]
+    no_call_stacks: bool,
     /// Give each state a live run, also for a single server
     #[arg(long)]
     live: bool,
     /// Largest size of the recorded file operations
     #[arg(long, visible_alias = "recording-limit", value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     trace_limit: u64,
-    /// Points to check of each kind [default: 2; in live runs 5; with a command 100]
+    /// Points to check of each kind [default: 2 and a sample; in live runs 5; with a command 100]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     depth: Option<u64>,
     /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
@@ -119,7 +127,8 @@ pub(crate) struct CrashPointsArguments {
 impl CrashPointsArguments {
     fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
         let depth =
-            self.depth.unwrap_or(if spec.run.is_empty() { 2 } else { COMMAND_DEPTH }) as usize;
+            self.depth.unwrap_or(if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH })
+                as usize;
         Options {
             suite: name.to_owned(),
             fault: match (self.by, spec.by) {
@@ -133,6 +142,9 @@ impl CrashPointsArguments {
             depth,
             is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
+            has_extra_states: self.depth.is_none_or(|it| it > DEFAULT_DEPTH)
+                || self.execution.time_limit.is_some(),
+            has_call_stacks: !self.no_call_stacks,
             accepts_first_start: self.accept_first_start_failures,
             known_failures: Vec::new(),
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
@@ -187,7 +199,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
         return test_commands(
             arguments,
-            &Commands::new(workload.clone(), check.clone()),
+            Commands::new(workload.clone(), check.clone()),
             "the commands",
             reporter,
         );
@@ -199,7 +211,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
             known_failures::validate_without_server(&commands.known_failures)
                 .map_err(|mistake| Failure::usage(SuiteError::meaning(name, &text, mistake)))?;
-            test_commands(arguments, &commands, name, reporter)
+            test_commands(arguments, commands, name, reporter)
         }
         _ => test_server(arguments, name, reporter),
     }
@@ -207,7 +219,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
 
 fn test_commands(
     arguments: &CrashPointsArguments,
-    commands: &Commands,
+    mut commands: Commands,
     name: &str,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
@@ -227,6 +239,7 @@ fn test_commands(
         &CrashPointSpec::default(),
         reporter.home(&arguments.runs)?,
     );
+    commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
     recorded::enter_sandbox(None)?;
@@ -243,6 +256,11 @@ fn test_server(
     name: &str,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
+    if arguments.consistency_only {
+        return Err(Failure::usage(anyhow!(
+            "--consistency-only is for commands; a server is checked by the workloads of its suite"
+        )));
+    }
     let (suite, spec) = arguments.load_suite(name)?;
     let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;

@@ -1,7 +1,5 @@
 //! Runs a search over a recording, and serves as a worker.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use checker::Verdict;
 use crash::{Monitor, Options, Search, SubjectSpec, UsageError};
@@ -14,9 +12,6 @@ use crate::plan::Plan;
 use crate::run::status_line;
 use crate::trials::crash_points::server;
 use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
-
-/// How long a search goes on without `--depth` and `--time-limit`.
-const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
 
 impl Monitor for Executor {
     fn is_stopped(&self) -> bool {
@@ -53,14 +48,13 @@ pub(super) fn search(
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
     let (seeds, home) = (arguments.execution.seeds_from(None)?, options.home.clone());
-    let budget =
-        arguments.execution.time_limit.or(arguments.depth.is_none().then_some(DEFAULT_BUDGET));
-    let budget = budget.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
+    let time_limit =
+        arguments.execution.time_limit.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
     let run = || {
         let search = Search::new(options, executor)?;
         for seed in seeds.iter() {
             let was_stopped = executor.is_stopped();
-            search.run(&subject(seed)?, seed, budget)?;
+            search.run(&subject(seed)?, seed, time_limit)?;
             if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
                 break;
             }

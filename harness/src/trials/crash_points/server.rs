@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Event, Finding, History};
-use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Steps, Subject};
+use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Subject};
 use results::{RunDirectory, RunInfo};
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::home::LOG;
@@ -136,13 +137,23 @@ impl Server {
         self.session.resume(&events[..self.position]);
         let instance = self.cluster.local_instance(&self.session.node)?;
         instance.reset(&self.directory.path().join(STATE))?;
-        if let Steps::RecordRecovery(options) = &check.steps {
-            instance.data.record(options.clone(), Box::new(|| 0))?;
+        let resumed = self.session.events.len();
+        if let Some(options) = &check.recorder {
+            let added = Arc::clone(&self.session.added);
+            let before = added.load(SeqCst);
+            let crash = self.position as u64;
+            let position = move || match added.load(SeqCst) - before {
+                0 => crash,
+                count => resumed as u64 + count,
+            };
+            instance.data.record(options.clone(), Box::new(position))?;
         }
         let outcome = self.verify(&check.steps).await?;
         self.kill().await?;
-        if let Steps::RecordRecovery(_) = &check.steps {
+        if let Some(options) = &check.recorder {
             self.mounted()?.mark()?;
+            self.session.exempt_reads(resumed);
+            write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }
         Ok(outcome)
     }

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use checker::notes::{Phase, RunNote};
 use checker::{Event, Function, History, Kind, Process};
-use workloads::{BrokenClient, Client, Completion, Connector, Generator, Invocation, Workload};
+use workloads::{
+    BrokenClient, Client, Completion, Connector, Generator, Invocation, OperationKind, Workload,
+};
 
 use crate::plan::Plan;
 use crate::run::clients::Clients;
@@ -19,6 +21,8 @@ use crate::run::workers::new_generator;
 
 /// Processes from here on send operations that no generator has made.
 const FIRST_OWN_PROCESS: u32 = 1 << 30;
+/// Marks a completion that generators observe, but that checkers get as an unknown outcome.
+const EXEMPT: &str = "not checked, because a restart may read what a kill has left unsynced";
 
 pub(super) struct Load {
     pub(super) workload: Arc<dyn Workload>,
@@ -132,6 +136,23 @@ impl Session {
         self.added.fetch_add(1, SeqCst);
     }
 
+    /// Exempts all operations from the event `first` on from checks, except for acknowledged updates.
+    pub(super) fn exempt_reads(&mut self, first: usize) {
+        for [request, reply] in self.events[first..].as_chunks_mut::<2>().0 {
+            let key = request.key.as_deref().unwrap_or_default();
+            let is_update = |load: &Load| {
+                key.split(':').next() == Some(load.workload.keyspace())
+                    && load.workload.classify(&request.f, key, &request.value)
+                        == Some(OperationKind::Update)
+            };
+            let is_acknowledged = reply.kind == Kind::Ok
+                && OperationKind::Update.is_shown_by(&request.f, &reply.value);
+            if !is_acknowledged || !self.loads.iter().any(is_update) {
+                reply.error = Some(EXEMPT.to_owned());
+            }
+        }
+    }
+
     pub(super) fn disconnect(&mut self) {
         self.loads.iter_mut().for_each(|it| it.client = None);
     }
@@ -182,7 +203,16 @@ impl Session {
             events.extend(notes.chain(final_phase).map(|note| Event { time, ..note }));
             // Checkers take every replica read for a final one.
             let is_final = self.final_reads.is_some_and(|first| index >= first);
-            events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).cloned());
+            events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).map(|it| {
+                if it.error.as_deref() != Some(EXEMPT) {
+                    return it.clone();
+                }
+                Event {
+                    kind: Kind::Info,
+                    value: self.events[index.saturating_sub(1)].value.clone(),
+                    ..it.clone()
+                }
+            }));
         }
         Ok(History::from_events(events)?)
     }

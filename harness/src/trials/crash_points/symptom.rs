@@ -19,6 +19,7 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
         kind: SymptomKind::Violation,
         summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },
         detail: first.anomalies.first().map(|it| it.because.clone()).unwrap_or_default(),
+        is_wrong_data: true,
     })
 }
 
@@ -31,14 +32,19 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
         .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
         .or_else(|| Some(violation?.summary.clone()))?;
     let kind = if violation.is_some() { SymptomKind::Violation } else { SymptomKind::Detected };
-    Some(Symptom { kind, summary, detail: String::new() })
+    Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
 }
 
 /// Returns the symptom of the first unknown finding.
 pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
     let finding = findings.iter().find(|it| it.verdict == Verdict::Unknown)?;
     let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
-    Some(Symptom { kind: SymptomKind::Undecided, summary, detail: String::new() })
+    Some(Symptom {
+        kind: SymptomKind::Undecided,
+        summary,
+        detail: String::new(),
+        is_wrong_data: false,
+    })
 }
 
 pub(super) fn describe_crash(crash: &Crash) -> String {

@@ -129,6 +129,11 @@ impl Server {
             if symptom::wrong_data(&self.findings).is_some() {
                 bail!(Stop::WrongData);
             }
+        }
+        if matches!(steps, Steps::RecoverAndWrite) {
+            self.mounted()?.mark()?;
+        }
+        if matches!(steps, Steps::All | Steps::RecoverAndWrite) {
             self.session.final_reads = None;
             for load in 0..self.session.loads.len() {
                 self.update(load).await?;
@@ -277,7 +282,7 @@ impl Server {
             let mut lacks_data = false;
             for load in 0..self.session.loads.len() {
                 served = served.and(self.read(load, start).await);
-                if served.is_ok() && !matches!(steps, Steps::RecordRecovery(_)) {
+                if served.is_ok() && !matches!(steps, Steps::Recover | Steps::RecoverAndWrite) {
                     served = self.drain(load).await.map(|it| lacks_data |= it == Verdict::Invalid);
                 }
             }

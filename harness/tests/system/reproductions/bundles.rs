@@ -28,7 +28,7 @@ fn a_crash_bundle_fails_for_its_cause_and_passes_without_it() {
     );
     let test = json!({"setup": setup, "workload": workload, "check": check});
     here.write("test.yaml", &test.to_string());
-    here.schism("crash-points test.yaml --depth 1 --jobs 1", 1);
+    here.schism("crash-points test.yaml --depth 1 --no-call-stacks --jobs 1", 1);
     let search = shell(&here, "printf %s runs/crash-points/2*");
     assert_has(&here.schism(&format!("bundle {search}"), 254).err, "/cause-1");
     here.schism(&format!("bundle {search}/cause-1 --out bug.tar.gz"), 0);

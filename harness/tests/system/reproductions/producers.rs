@@ -91,7 +91,10 @@ fn commands(fault: &str, sync: &str) -> Found {
         "[ ! -s \"$OUTPUT\" ] || grep -qax 1 \"$DATA/log\" || ! echo a line is lost",
     );
     here.write("test.yaml", "{ workload: ./append, check: [./verify], corruption-exit-code: 3 }");
-    here.schism(&format!("crash-points test.yaml --depth 1 --jobs 1 --by {fault}"), 1);
+    here.schism(
+        &format!("crash-points test.yaml --depth 1 --no-call-stacks --jobs 1 --by {fault}"),
+        1,
+    );
     Found::new(here, CAUSE, "a line is lost")
 }
 
@@ -136,7 +139,10 @@ faults: [{ crash-point: { at: 0s, lasting: 200ms, operations: [fsync], files: lo
         // Each run would wait for the dead node.
         shell(&here, "sed -i /^expect/s/true/false/ suite.yaml");
     }
-    here.schism(&format!("crash-points suite.yaml --depth 1 --jobs 1 {options}"), 1);
+    here.schism(
+        &format!("crash-points suite.yaml --depth 1 --no-call-stacks --jobs 1 {options}"),
+        1,
+    );
     Found::new(here, directory, "the version is lost")
 }
 

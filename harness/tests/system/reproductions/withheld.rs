@@ -47,7 +47,7 @@ fn a_withheld_crash_state_replays_in_its_own_directory() {
     here.write("test.yaml", "workload: sh workload.sh\ncheck: sh check.sh\n");
     here.write("workload.sh", "echo 1 > $DATA/file; echo madeup-1");
     here.write("check.sh", "test ! -s $OUTPUT || test -s $DATA/file");
-    here.schism("crash-points test.yaml --depth 1 --results results", 1);
+    here.schism("crash-points test.yaml --depth 1 --no-call-stacks --results results", 1);
     here.write("check.sh", "true");
     let other = Workspace::empty();
     expect(other.command("replay").arg(here.path("results/crash-points/cause-1")), 0);

@@ -99,7 +99,10 @@ fn files_of_the_first_start_are_durable_except_in_old_plans_and_on_request() {
     let plan = here.read("runs/outages/latest/plan.yaml");
     here.write("old.yaml", &plan.replace("    settle: true\n", ""));
     assert_has(&here.schism("replay old.yaml", 1).out, "node crash");
-    assert_has(&here.schism("crash-points suite.yaml --depth 1", 1).out, "did not start");
+    assert_has(
+        &here.schism("crash-points suite.yaml --depth 1 --no-call-stacks", 1).out,
+        "did not start",
+    );
     suite["cluster"]["settle"] = json!(false);
     assert_has(&run(&suite, 1), "node crash");
 }
@@ -111,7 +114,8 @@ fn crash_points_cuts_the_power_and_demands_recovery_by_default() {
     let mut suite = suite("set", &["later:add:inf"]);
     suite["timeouts"] = json!({"recovery": "1s"});
     suite["faults"] = json!([{"crash-point": {"at": "0s", "lasting": "300ms"}}]);
-    let output = workspace(&suite).schism("crash-points suite.yaml --depth 1", 1).out;
+    let output =
+        workspace(&suite).schism("crash-points suite.yaml --depth 1 --no-call-stacks", 1).out;
     assert_has(&output, "power loss");
     assert_has(&output, "OUTAGE");
 }

@@ -8,7 +8,7 @@ use regex_lite::Regex;
 use crate::disk::{FileOperation, FilePattern, glob};
 
 /// A file operation that is about to be carried out.
-#[derive(Debug, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub(in crate::disk) struct Call {
     pub(in crate::disk) operation: FileOperation,
     /// Relative to the data directory. A rename has the old and the new path.

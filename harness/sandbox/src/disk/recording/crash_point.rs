@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::content::Content;
 use super::loss::{self, Loss};
 use super::{Change, Effect, Id, Recording, Snapshot, split};
 use crate::disk::survival::PAGE_BYTES;
@@ -31,8 +32,19 @@ pub(super) struct Pending {
     pub(super) range: Range<u64>,
     /// Whether it is a change of length that the journal has made durable. It waits for earlier writes.
     pub(super) is_committed: bool,
+    /// Whether it is a write that has made its file longer.
+    pub(super) is_append: bool,
     /// The ways to lose it alone. The first loses all of it.
     pub(super) losses: Arc<[Loss]>,
+}
+
+impl Pending {
+    /// Whether it is a write to `file` that starts within `range`. `None` is the whole file.
+    fn writes_to(&self, file: Id, range: Option<&Range<u64>>) -> bool {
+        self.file == Some(file)
+            && !self.range.is_empty()
+            && range.is_none_or(|it| it.contains(&self.range.start))
+    }
 }
 
 /// The disk just before one operation of a recording completes.
@@ -83,6 +95,7 @@ impl<'r> CrashPoint<'r> {
         while self.index < index {
             self.replay_next()?;
             self.index += 1;
+            self.restart_if_due()?;
         }
         Ok(())
     }
@@ -102,17 +115,30 @@ impl<'r> CrashPoint<'r> {
         }
         match operation.effect {
             Effect::Inode(id, ref attributes) => {
-                self.cached.set_attributes(id, attributes.clone());
-                self.durable.set_attributes(id, attributes.clone());
+                for snapshot in [&mut self.cached, &mut self.durable] {
+                    let is_new = snapshot.attributes(id).is_none();
+                    snapshot.set_attributes(id, attributes.clone());
+                    if let Some(base) = self.recording.bases.get(&id).filter(|_| is_new) {
+                        *snapshot.content(id) = Content::of(base);
+                    }
+                }
             }
             Effect::Names(ref change) => {
                 self.cached.rename(change);
                 self.push(None, 0..0, vec![Loss::whole(self.index)]);
             }
             Effect::Write { file, ref range, .. } => self.write(file, range)?,
-            Effect::Resize { file, length } => self.resize(file, length),
-            Effect::Sync { inode, end, has_failed: true, .. } => self.fail_fsync(inode, end),
-            Effect::Sync { inode, end, journal_end, .. } => self.fsync(inode, end, journal_end)?,
+            Effect::Resize { file, length } => self.resize(file, length)?,
+            Effect::Sync { inode, end, journal_end, has_failed, ref range, .. } => {
+                if let Some(range) = range {
+                    self.split_writes(inode, range);
+                }
+                if has_failed {
+                    self.fail_fsync(inode, end, range.as_ref());
+                } else {
+                    self.fsync(inode, end, journal_end, range.as_ref())?;
+                }
+            }
             Effect::SyncAll => self.make_durable(&vec![true; self.pending.len()])?,
             Effect::Mark => {}
         }
@@ -121,11 +147,13 @@ impl<'r> CrashPoint<'r> {
 
     fn push(&mut self, file: Option<Id>, range: Range<u64>, losses: Vec<Loss>) {
         self.loss_count += losses.len();
+        let is_append = file.is_some_and(|it| range.end > self.cached.content(it).length);
         self.pending.push(Pending {
             operation: self.index,
             file,
             range,
             is_committed: false,
+            is_append,
             losses: losses.into(),
         });
     }
@@ -138,34 +166,54 @@ impl<'r> CrashPoint<'r> {
         };
         self.pending.extend(self.unwritten.extract_if(.., is_dirtied));
         let (data, content) = (self.recording.data(self.index, range)?, self.cached.content(file));
-        let changed = content.changed_sectors(range.start, &data);
+        let changed = content.changed_sectors(range.start, &data)?;
         let losses = loss::of_write(self.index, range, content.length, changed, self.model);
-        content.write(range.start, &data);
         self.push(Some(file), range.clone(), losses);
-        Ok(())
+        self.cached.content(file).write(range.start, &data)
     }
 
-    fn resize(&mut self, file: Id, length: u64) {
-        self.cached.content(file).resize(length);
+    fn resize(&mut self, file: Id, length: u64) -> io::Result<()> {
+        self.cached.content(file).resize(length)?;
         for page in self.unwritten.iter_mut().filter(|it| it.file == Some(file)) {
             page.range.end = page.range.end.min(length);
         }
         self.unwritten.retain(|it| !it.range.is_empty());
         self.push(Some(file), 0..0, vec![Loss::whole(self.index)]);
+        Ok(())
     }
 
-    fn fail_fsync(&mut self, file: Id, end: u64) {
+    /// Splits the pending writes to `file`, so that each lies within `range` or outside it.
+    fn split_writes(&mut self, file: Id, range: &Range<u64>) {
+        for mut change in std::mem::take(&mut self.pending) {
+            for edge in [range.start, range.end] {
+                if change.file == Some(file) && change.range.start < edge && edge < change.range.end
+                {
+                    self.pending
+                        .push(Pending { range: change.range.start..edge, ..change.clone() });
+                    change.range.start = edge;
+                }
+            }
+            self.pending.push(change);
+        }
+    }
+
+    fn fail_fsync(&mut self, file: Id, end: u64, range: Option<&Range<u64>>) {
         let operations = &self.recording.operations;
-        let is_covered = |it: &mut Pending| {
-            it.file == Some(file) && !it.range.is_empty() && operations[it.operation].number < end
-        };
+        let is_covered =
+            |it: &mut Pending| it.writes_to(file, range) && operations[it.operation].number < end;
         for write in self.pending.extract_if(.., is_covered) {
             let pages = split(&write.range, PAGE_BYTES);
             self.unwritten.extend(pages.map(|range| Pending { range, ..write.clone() }));
         }
     }
 
-    fn fsync(&mut self, inode: Id, end: u64, journal_end: u64) -> io::Result<()> {
+    fn fsync(
+        &mut self,
+        inode: Id,
+        end: u64,
+        journal_end: u64,
+        range: Option<&Range<u64>>,
+    ) -> io::Result<()> {
         // Newest first, because a change that becomes durable takes along those that it depends on.
         let (mut is_journaled, mut is_covered, mut places) = (false, false, BTreeSet::new());
         let mut is_durable = vec![false; self.pending.len()];
@@ -181,7 +229,9 @@ impl<'r> CrashPoint<'r> {
                 places.extend(names.iter().map(|(place, _)| place).filter(|_| is_needed));
             } else {
                 is_covered |= change.file == Some(inode) && operation.number < end;
-                *is_durable = is_covered && change.file == Some(inode);
+                *is_durable = is_covered
+                    && change.file == Some(inode)
+                    && (change.range.is_empty() || change.writes_to(inode, range));
                 change.is_committed |= is_journaled && change.range.is_empty();
             }
         }
@@ -198,11 +248,19 @@ impl<'r> CrashPoint<'r> {
                     unlinked.extend(self.durable.rename(names));
                 }
                 Effect::Resize { file, length } if *is_selected => {
-                    self.durable.content(file).resize(length);
+                    self.durable.content(file).resize(length)?;
+                    // The sync of a range leaves earlier writes pending, which must not undo a truncation.
+                    self.pending.retain_mut(|it| {
+                        if !it.writes_to(file, None) {
+                            return true;
+                        }
+                        it.range.end = it.range.end.min(length);
+                        !it.range.is_empty()
+                    });
                 }
                 Effect::Write { file, .. } if *is_selected => {
                     let data = self.recording.data(change.operation, &change.range)?;
-                    self.durable.content(file).write(change.range.start, &data);
+                    self.durable.content(file).write(change.range.start, &data)?;
                 }
                 _ => self.pending.push(change),
             }

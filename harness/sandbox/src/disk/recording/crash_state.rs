@@ -68,7 +68,7 @@ impl CrashPoint<'_> {
                 Some(file) if !change.range.is_empty() => {
                     builder.write(file, change, own, is_length_durable)?;
                 }
-                _ => builder.change_metadata(change, !own.is_empty() && !is_length_durable),
+                _ => builder.change_metadata(change, !own.is_empty() && !is_length_durable)?,
             }
         }
         Ok(builder.state)
@@ -76,7 +76,7 @@ impl CrashPoint<'_> {
 }
 
 impl Builder<'_> {
-    fn change_metadata(&mut self, change: &Pending, mut is_lost: bool) {
+    fn change_metadata(&mut self, change: &Pending, mut is_lost: bool) -> io::Result<()> {
         is_lost |= self.has_journal_ended;
         match *self.point.effect(change) {
             Effect::Names(ref names) => {
@@ -96,7 +96,7 @@ impl Builder<'_> {
                 losses.is_length_fixed = is_lost;
                 losses.is_truncation_lost |= is_lost && is_truncation;
                 if !is_lost {
-                    content.resize(length);
+                    content.resize(length)?;
                     losses.stale_sectors.split_off(&length.div_ceil(SECTOR_BYTES));
                 }
             }
@@ -106,6 +106,7 @@ impl Builder<'_> {
             self.state.lost.insert(change.operation, LossKind::Whole);
             self.has_journal_ended = !self.point.model.posix;
         }
+        Ok(())
     }
 
     fn write(
@@ -128,7 +129,7 @@ impl Builder<'_> {
                 losses.appended_length(range, length, own, has_holes)
             };
             losses.is_length_fixed |= end < range.end;
-            content.resize(end);
+            content.resize(end)?;
         }
         let mut kept: Vec<Range<u64>> = Vec::new();
         for part in split(&(range.start..range.end.min(content.length)), SECTOR_BYTES) {
@@ -149,7 +150,7 @@ impl Builder<'_> {
             }
         }
         for part in &kept {
-            content.write(part.start, &self.point.recording.data(change.operation, part)?);
+            content.write(part.start, &self.point.recording.data(change.operation, part)?)?;
         }
         if kept.first() != Some(range) {
             let kind = if kept.is_empty() { LossKind::Whole } else { LossKind::Torn };

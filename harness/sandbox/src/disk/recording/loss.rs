@@ -8,7 +8,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
 use super::crash_point::Pending;
-use super::{CrashPoint, Model, Recording};
+use super::{CrashPoint, Model, Recording, split};
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 /// What happens to a change.
@@ -37,6 +37,16 @@ impl Loss {
     /// Loses all of an operation.
     pub fn whole(operation: usize) -> Loss {
         Loss { operation, kind: LossKind::Whole, bytes: 0..u64::MAX }
+    }
+
+    /// Lists up to `count` other tears of a torn write, each of which loses one sector.
+    pub fn other_tears(&self, recording: &Recording, count: usize) -> Vec<Loss> {
+        let written = recording.operations[self.operation].written();
+        let range = written.filter(|_| self.kind != LossKind::Whole).unwrap_or_default();
+        let sectors = split(&range, SECTOR_BYTES).collect_vec();
+        // An odd step reaches different sectors of the pages.
+        let step = sectors.len().div_ceil(count) | 1;
+        sectors.into_iter().step_by(step).map(|bytes| Loss { bytes, ..*self }).collect()
     }
 
     /// Describes it as in `#7 write db (offset 0, 1024 bytes) was torn: bytes 512..1024 were lost`.
@@ -109,18 +119,8 @@ impl CrashPoint<'_> {
     /// Changes of one `class` are ranked from both ends, so rank 0 has the oldest and the newest. It also has
     /// the first and the last set.
     pub fn systematic(&self, ranks: Range<usize>, class: &[usize]) -> Vec<Vec<Loss>> {
-        let mut classes = BTreeMap::<usize, Vec<&Pending>>::new();
-        for change in self.losable() {
-            classes.entry(class[change.operation]).or_default().push(change);
-        }
-        let mut singles = Vec::new();
-        for changes in classes.values() {
-            for (index, change) in changes.iter().enumerate() {
-                if ranks.contains(&index.min(changes.len() - 1 - index)) {
-                    singles.extend_from_slice(&change.losses);
-                }
-            }
-        }
+        let ranked = self.ranked(&ranks, class);
+        let mut singles = ranked.iter().flat_map(|it| it.losses.iter().cloned()).collect_vec();
         // Simple explanations come first, and the loss of a newer change takes fewer others along.
         singles.sort_unstable_by_key(|it| (it.kind, usize::MAX - it.operation));
         let mut sets = Vec::from_iter(ranks.contains(&0).then(Vec::new));
@@ -129,6 +129,78 @@ impl CrashPoint<'_> {
             sets.push(self.losable().map(|it| Loss::whole(it.operation)).collect());
         }
         sets
+    }
+
+    fn ranked(&self, ranks: &Range<usize>, class: &[usize]) -> Vec<&Pending> {
+        let mut classes = BTreeMap::<usize, Vec<&Pending>>::new();
+        for change in self.losable() {
+            classes.entry(class[change.operation]).or_default().push(change);
+        }
+        let mut ranked = Vec::new();
+        for changes in classes.values() {
+            for (index, change) in changes.iter().enumerate() {
+                if ranks.contains(&index.min(changes.len() - 1 - index)) {
+                    ranked.push(*change);
+                }
+            }
+        }
+        ranked
+    }
+
+    /// Returns the operations that a power loss can undo, oldest first.
+    pub fn unsynced(&self) -> Vec<usize> {
+        self.losable().map(|it| it.operation).dedup().collect()
+    }
+
+    fn writes(&self) -> impl DoubleEndedIterator<Item = &Pending> {
+        self.losable().filter(|it| !it.range.is_empty())
+    }
+
+    /// Returns how many sets [`CrashPoint::sole_survivors`] has in all ranks.
+    pub fn sole_survivor_count(&self) -> usize {
+        let older = self.writes().count().saturating_sub(1);
+        self.writes().next_back().filter(|_| older > 0).map_or(0, |it| older + it.losses.len())
+    }
+
+    /// Lists the sets in which one write survives, with those that it depends on, and all other writes are lost.
+    /// The newest write is also torn. Each older one was torn at the point after it.
+    pub fn sole_survivors(
+        &self,
+        ranks: Range<usize>,
+        class: &[usize],
+    ) -> Box<dyn Iterator<Item = Vec<Loss>> + '_> {
+        let Some(newest) = self.writes().next_back().filter(|_| self.writes().nth(1).is_some())
+        else {
+            return Box::new(std::iter::empty());
+        };
+        let whole = self.ranked(&ranks, class).into_iter().filter(|it| !it.range.is_empty());
+        let torn = newest.losses[1..]
+            .iter()
+            .map(move |tear| [self.all_writes_but(newest), vec![tear.clone()]].concat());
+        Box::new(whole.map(move |it| self.all_writes_but(it)).chain(torn))
+    }
+
+    fn all_writes_but(&self, survivor: &Pending) -> Vec<Loss> {
+        let sectors =
+            |it: &Pending| it.range.start / SECTOR_BYTES..it.range.end.div_ceil(SECTOR_BYTES);
+        let mut needed = sectors(survivor);
+        let mut needs_appends = false;
+        let mut losses = Vec::new();
+        for write in self.writes().rev() {
+            let own = sectors(write);
+            let overlaps = own.start < needed.end && needed.start < own.end;
+            if write.file == survivor.file
+                && write.operation <= survivor.operation
+                && (overlaps || needs_appends && write.is_append)
+            {
+                needed = needed.start.min(own.start)..needed.end.max(own.end);
+                needs_appends |= write.is_append;
+            } else if write.operation != survivor.operation {
+                losses.push(Loss::whole(write.operation));
+            }
+        }
+        losses.reverse();
+        losses
     }
 
     /// Lists the few sets that find most bugs: none, those of the newest change, all changes, and all writes.

@@ -5,19 +5,22 @@
 //! ```
 //!
 //! A recording is a temporary directory with two files: `operations` has one line of JSON for each
-//! [`Operation`], and `bytes` has the data of all writes. Point *n* is the moment just before operation *n*
-//! completes. `docs/reference/disks.md` specifies the models.
+//! [`Operation`], and `bytes` has the data of all writes. Large files that existed before may lie in `bases/`.
+//! Point *n* is the moment just before operation *n* completes. `docs/reference/disks.md` specifies the models.
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §3.
 
+mod base;
 mod caller;
 mod content;
 mod crash_point;
 mod crash_state;
 mod loss;
 mod recorder;
+mod restart;
 mod snapshot;
 mod stacks;
+mod working_copy;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -26,18 +29,23 @@ use std::io::{self, BufRead, BufReader};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
+use self::base::Base;
+pub use self::base::InitialData;
 pub use self::caller::Caller;
 pub use self::content::Corruption;
 pub use self::crash_point::{CrashPoint, Model};
 pub use self::crash_state::CrashState;
 pub use self::loss::{Loss, LossKind};
 pub use self::recorder::{Recorder, RecorderOptions};
+use self::restart::Restart;
 pub use self::snapshot::{Block, Snapshot};
 pub use self::stacks::{CallStack, Frame, StackRequest};
+pub use self::working_copy::WorkingCopy;
 use super::FilePattern;
 use super::mounted::{Call, Change, Counter, Id};
 use super::survival::SECTOR_BYTES;
@@ -46,7 +54,7 @@ const OPERATIONS: &str = "operations";
 const BYTES: &str = "bytes";
 
 /// One completed operation on a disk.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Operation {
     /// The progress of the workload when the operation completed, in the caller's unit.
     pub position: u64,
@@ -61,7 +69,7 @@ pub struct Operation {
 }
 
 /// What an operation does to the disk.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Effect {
     /// Creates an inode without a name, or changes its attributes. No crash undoes this.
     Inode(Id, Attributes),
@@ -111,6 +119,21 @@ impl Operation {
         self.call.as_ref().and_then(|it| it.paths.first()).map_or("", String::as_str)
     }
 
+    /// Returns the path that its file has afterwards.
+    pub fn new_path(&self) -> &str {
+        self.call.as_ref().and_then(|it| it.paths.last()).map_or("", String::as_str)
+    }
+
+    /// Whether it only notes the position.
+    pub fn is_mark(&self) -> bool {
+        matches!(self.effect, Effect::Mark)
+    }
+
+    /// Whether it syncs one file or all.
+    fn is_sync(&self) -> bool {
+        matches!(self.effect, Effect::Sync { .. } | Effect::SyncAll)
+    }
+
     /// Returns the bytes of the file that it wrote, if it is a write.
     pub fn written(&self) -> Option<Range<u64>> {
         if let Effect::Write { range, .. } = &self.effect { Some(range.clone()) } else { None }
@@ -156,7 +179,9 @@ impl std::fmt::Display for Operation {
 pub struct Recording {
     /// In the order of their completion.
     pub operations: Vec<Operation>,
-    bytes: File,
+    bytes: Arc<File>,
+    bases: BTreeMap<Id, Arc<Base>>,
+    restart: Option<Restart>,
 }
 
 impl Recording {
@@ -166,7 +191,18 @@ impl Recording {
         for line in BufReader::new(File::open(directory.join(OPERATIONS))?).lines() {
             operations.push(serde_json::from_str(&line?)?);
         }
-        Ok(Recording { operations, bytes: File::open(directory.join(BYTES))? })
+        let bytes = Arc::new(File::open(directory.join(BYTES))?);
+        Ok(Recording { operations, bytes, bases: Base::list(directory)?, restart: None })
+    }
+
+    /// Returns the size of the large files that existed at its start.
+    pub fn base_bytes(&self) -> u64 {
+        self.bases.values().map(|it| it.length).sum()
+    }
+
+    /// Returns the first operation after the crash if it is the result of [`CrashPoint::join`], and otherwise 0.
+    pub fn restart_index(&self) -> usize {
+        self.restart.as_ref().map_or(0, |it| it.index)
     }
 
     /// Returns for each operation whether it is a crash point that matches `pattern`.
@@ -177,9 +213,13 @@ impl Recording {
     }
 
     /// Returns a number for each operation, which it shares with those of the same shape and a similar size.
+    /// All operations before a restart share one.
     pub fn classes(&self) -> Vec<usize> {
         let mut first = BTreeMap::new();
         let class = |(index, operation): (usize, &Operation)| {
+            if index < self.restart_index() {
+                return 0;
+            }
             // The start of a file is usually a header.
             let size = operation.written().map(|it| {
                 ((it.end - it.start).div_ceil(SECTOR_BYTES).ilog2().div_ceil(3), it.start == 0)
@@ -195,7 +235,9 @@ impl Recording {
             unreachable!("operation {operation} must be a write")
         };
         let mut data = vec![0; (part.end - part.start) as usize];
-        self.bytes.read_exact_at(&mut data, source + part.start - range.start)?;
+        let restart = self.restart.as_ref().filter(|it| operation >= it.index);
+        let bytes = restart.map_or(&self.bytes, |it| &it.bytes);
+        bytes.read_exact_at(&mut data, source + part.start - range.start)?;
         Ok(data)
     }
 }

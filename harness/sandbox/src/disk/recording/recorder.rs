@@ -10,7 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use super::stacks::StackCollector;
-use super::{BYTES, Call, Caller, Effect, OPERATIONS, Operation, StackRequest};
+use super::{BYTES, Call, Caller, Effect, InitialData, OPERATIONS, Operation, StackRequest};
 
 /// Each operation also counts with this size against the limit, because a replay keeps it in memory.
 const OPERATION_BYTES: u64 = 1024;
@@ -24,6 +24,8 @@ pub struct RecorderOptions {
     pub directory: PathBuf,
     /// The largest size of the recording.
     pub limit_bytes: u64,
+    /// How the files that exist already are stored.
+    pub initial_data: InitialData,
     /// The delay of each fsync, which lets an acknowledgement that does not wait for it arrive first.
     pub fsync_delay: Duration,
     /// The shape of an fsync that fails, and how many of that shape succeed before it.
@@ -40,6 +42,7 @@ impl RecorderOptions {
         RecorderOptions {
             directory,
             limit_bytes: 1 << 30,
+            initial_data: InitialData::Writes,
             fsync_delay: Duration::ZERO,
             failing_fsync: None,
             stacks: Vec::new(),

@@ -17,6 +17,9 @@ use super::{Attributes, Change, Id};
 use crate::disk::mounted::{Place, ROOT, apply, shape};
 use crate::disk::{FilePattern, glob};
 
+/// May move an earlier version of a file to a path, and then returns its content.
+type Reuse<'a> = &'a mut dyn FnMut(Id, &Path) -> io::Result<Option<Arc<Content>>>;
+
 /// The files of a disk at one moment.
 #[derive(Clone, Default)]
 pub struct Snapshot {
@@ -76,6 +79,20 @@ impl Snapshot {
         former
     }
 
+    pub(super) fn look_up(&self, place: &Place) -> Option<Id> {
+        self.names.get(place).copied()
+    }
+
+    pub(super) fn last_id(&self) -> Id {
+        self.inodes.keys().next_back().copied().unwrap_or(ROOT)
+    }
+
+    /// Returns the content of a large file, unless its extended attributes would carry over to another state.
+    pub(super) fn reusable_content(&self, file: Id) -> Option<&Arc<Content>> {
+        let Inode { attributes, content } = &self.inodes[&file];
+        (content.has_base() && attributes.xattrs.is_empty()).then_some(content)
+    }
+
     pub(super) fn named(&self) -> BTreeSet<Id> {
         self.names.values().copied().collect()
     }
@@ -85,10 +102,12 @@ impl Snapshot {
     }
 
     /// Lists everything that can be reached from the root, each directory before its entries.
-    fn entries(&self) -> Vec<(PathBuf, Id)> {
+    pub(super) fn entries(&self) -> Vec<(PathBuf, Id)> {
         let (mut entries, mut next) = (vec![(PathBuf::new(), ROOT)], 0);
         while let Some((path, id)) = entries.get(next).cloned() {
             let within = self.names.range((id, OsString::new())..(id + 1, OsString::new()));
+            // Under another model, a restart may have renamed a file that no longer exists.
+            let within = within.filter(|(_, id)| self.inodes.contains_key(*id));
             entries.extend(within.map(|((_, name), id)| (path.join(name), *id)));
             next += 1;
         }
@@ -109,12 +128,13 @@ impl Snapshot {
         hash.digest()
     }
 
-    /// Lists the blocks with data of the files that match `pattern`, file by file.
-    pub fn blocks(&self, pattern: &FilePattern) -> io::Result<Vec<Block>> {
+    /// Lists the blocks with data of the files that match `pattern`, file by file. Of a large initial file, it
+    /// lists only the first `base_limit` blocks and those that have changed.
+    pub fn blocks(&self, pattern: &FilePattern, base_limit: u64) -> io::Result<Vec<Block>> {
         let (files, mut blocks) = (glob(&pattern.files)?, Vec::new());
         for (path, file) in self.entries() {
             if files.is_match(&path.to_string_lossy()) {
-                let offsets = self.inodes[&file].content.blocks();
+                let offsets = self.inodes[&file].content.blocks(base_limit)?.into_iter();
                 blocks.extend(offsets.map(|offset| Block { path: path.clone(), offset, file }));
             }
         }
@@ -122,18 +142,26 @@ impl Snapshot {
     }
 
     /// Corrupts `block`, and returns the bytes that this affects.
-    pub fn corrupt(&mut self, block: &Block, corruption: Corruption) -> std::ops::Range<u64> {
+    pub fn corrupt(
+        &mut self,
+        block: &Block,
+        corruption: Corruption,
+    ) -> io::Result<std::ops::Range<u64>> {
         self.content(block.file).corrupt(block.offset, corruption)
     }
 
     /// Creates the tree in `directory`, which must be empty or absent. Sockets and pipes are left out.
     pub fn write_to(&self, directory: &Path) -> io::Result<()> {
+        self.write_reusing(directory, &mut |_, _| Ok(None))
+    }
+
+    pub(super) fn write_reusing(&self, directory: &Path, reuse: Reuse<'_>) -> io::Result<()> {
         let mut written = BTreeMap::<Id, PathBuf>::new();
         for (path, id) in self.entries() {
             let path = directory.join(path);
             if let Some(first) = written.get(&id) {
                 fs::hard_link(first, path)?;
-            } else if self.inodes[&id].create(&path)? {
+            } else if self.inodes[&id].create(&path, reuse(id, &path)?.as_deref())? {
                 written.insert(id, path);
             }
         }
@@ -142,16 +170,16 @@ impl Snapshot {
 }
 
 impl Inode {
-    /// Returns whether its type is supported.
-    fn create(&self, path: &Path) -> io::Result<bool> {
+    /// Returns whether its type is supported. With an `old` content, the file exists already.
+    fn create(&self, path: &Path, old: Option<&Content>) -> io::Result<bool> {
         let Attributes { mode, owner: (user, group), modified, link_target, xattrs } =
             &self.attributes;
         match mode & S_IFMT {
             S_IFDIR => fs::create_dir_all(path)?,
             S_IFLNK => return symlink(link_target, path).map(|()| true),
             S_IFREG => {
-                let file = File::create_new(path)?;
-                self.content.write_to(&file)?;
+                let file = File::options().write(true).create_new(old.is_none()).open(path)?;
+                self.content.write_to(&file, old.unwrap_or(&Content::default()))?;
                 file.set_modified(*modified)?;
             }
             _ => return Ok(false),

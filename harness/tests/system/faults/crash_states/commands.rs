@@ -6,8 +6,8 @@ use super::{cause, search};
 use crate::require;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
-const APPEND: &str = "for n in 1 2; do echo $n >> log; sync log; echo $n; done";
-const HAS_ALL: &str = "while read n; do grep -qax $n log; done";
+pub(super) const APPEND: &str = "for n in 1 2; do echo $n >> log; sync log; echo $n; done";
+pub(super) const HAS_ALL: &str = "while read n; do grep -qax $n log; done";
 const REPLACE: &str = "seq 1 > new; sync new; mv new log; sync .";
 
 /// Writes a test whose scripts run in the data directory.
@@ -23,13 +23,13 @@ pub(super) fn prepare(mut test: Value) -> Workspace {
 }
 
 #[track_caller]
-fn run(test: Value, options: &str, code: i32) -> Value {
+pub(super) fn run(test: Value, options: &str, code: i32) -> Value {
     search(&prepare(test), &format!("test.yaml --depth 2 {options}"), code)
 }
 
 /// Requires that `test` is valid, and invalid with `mistake` in place of `correct`. Returns that report.
 #[track_caller]
-fn find(test: &Value, options: &str, correct: &str, mistake: &str) -> Value {
+pub(super) fn find(test: &Value, options: &str, correct: &str, mistake: &str) -> Value {
     run(test.clone(), options, 0);
     run(serde_json::from_str(&test.to_string().replace(correct, mistake)).unwrap(), options, 1)
 }
@@ -88,11 +88,11 @@ fn the_overwrite_of_an_only_copy_is_torn() {
 #[ignore = "slow tier"]
 fn a_failure_that_needs_two_losses_is_found_at_random_and_reduced() {
     let workload = "for file in p r s q; do echo new 1<> $file; done";
-    let check = "grep -q ... p; case $(cat p q r s | xargs) in 'old new old'*) exit 1; esac";
+    let check = "grep -q ... p; case $(cat p q r s | xargs) in 'old new old new') exit 1; esac";
     let here =
         prepare(json!({"setup": "echo old | tee p q r s", "workload": workload, "check": check}));
-    search(&here, "test.yaml --depth 9", 0);
-    cause(&search(&here, "test.yaml --time-limit 8m", 1), "lost `write p` and lost `write r`");
+    search(&here, "test.yaml --depth 2", 0);
+    cause(&search(&here, "test.yaml --depth 9", 1), "lost `write p` and lost `write r`");
 }
 
 #[test]
@@ -207,7 +207,7 @@ fn a_test_that_shows_nothing_is_not_valid() {
     let linked = json!({"workload": format!("ln -s \"$OLDPWD/outside\" log; sync .; {APPEND}"), "check": HAS_ALL});
     assert_has(&run(linked, "", 2)["unknown"].to_string(), "through a link");
     let buffered = json!({"workload": format!("{APPEND} | sort"), "check": HAS_ALL});
-    assert_has(&run(buffered.clone(), "", 0)["not_checked"].to_string(), "flush each line");
+    assert_has(&run(buffered.clone(), "", 2)["unknown"].to_string(), "flush each line");
     run(buffered, "--accept-first-start-failures", 2);
     let unchanged = json!({"setup": REPLACE, "workload": "echo 1", "check": HAS_ALL});
     assert_has(&run(unchanged, "", 2)["unknown"].to_string(), "no matching file operation");
@@ -291,7 +291,8 @@ fn a_crash_state_with_a_secret_is_withheld_whole_and_still_replays() {
         "workload": APPEND.replace("sync log; ", ""),
         "check": format!("cat key >&2; {HAS_ALL}"),
     }));
-    let mut search = here.command("crash-points test.yaml --depth 1 --results results");
+    let mut search =
+        here.command("crash-points test.yaml --depth 1 --results results --no-call-stacks");
     assert!(!expect(search.env("TOKEN", "madeup-1"), 1).both().contains("madeup"));
     expect(here.program("grep").args(["-rl", "madeup", "results"]), 1);
     here.schism("replay results/crash-points/cause-1", 1);

@@ -13,7 +13,7 @@ use crate::workspace::{Workspace, assert_has};
 fn tolerate(here: &Workspace, file: &str, options: &str) {
     require::namespaces();
     require::fuse();
-    let command = format!("crash-points {file} {options}");
+    let command = format!("crash-points {file} {options} --no-call-stacks");
     here.list_suggested_failures(file, &here.schism(&command, 1).out);
     let output = here.schism(&command, 0).out;
     assert_has(&output, "Known failure: ");
@@ -55,8 +55,9 @@ fn a_known_crash_without_a_loss_does_not_hide_one_in_another_file() {
         "setup": "echo 0 | tee one two",
         "workload": "echo 1 > one; sync one; : second; echo done",
         "check": "grep -q [01] one; grep -q [01] two",
+        "consistency-only": true,
     }));
-    let pinned = "crash-points test.yaml --depth 2 --jobs 1 --snapshot test.snap";
+    let pinned = "crash-points test.yaml --depth 2 --jobs 1 --snapshot test.snap --no-call-stacks";
     tolerate(&here, "test.yaml", "--time-limit 5s --jobs 4");
     here.schism(&format!("{pinned} --update-snapshot"), 0);
     here.schism(pinned, 0);
@@ -81,7 +82,7 @@ fn the_known_failure_of_a_server_passes_on_recorded_states_and_in_live_runs() {
             "elements = [-5] * os.path.exists('used')\nos.fsync(os.open('used', os.O_CREAT))",
         );
         assert_has(
-            &here.schism(&format!("crash-points suite.yaml {options}"), 1).out,
+            &here.schism(&format!("crash-points suite.yaml {options} --no-call-stacks"), 1).out,
             "never written",
         );
     }

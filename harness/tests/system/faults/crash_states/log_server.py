@@ -31,6 +31,9 @@ lock = threading.Lock()
 def add(element):
     os.write(log, struct.pack("i", element))
     os.write(log, struct.pack("i", ~element))
+    if "no-sync-after-repair" in habits and content != whole:
+        elements.append(element)
+        return
     try:
         (ctypes.CDLL(None).syncfs if "syncfs" in habits else os.fsync)(log)
     except OSError:

@@ -1,6 +1,7 @@
 //! Tests `schism crash-points` on recordings. Each mistake comes with the correct version of its program.
 
 mod commands;
+mod coverage;
 mod known;
 mod servers;
 
@@ -16,7 +17,8 @@ fn search(here: &Workspace, arguments: &str, code: i32) -> Value {
     require::fuse();
     // A state that two points share is described by the worker that reaches it first.
     let jobs = if arguments.contains("--jobs") { "" } else { "--jobs 1" };
-    let output = here.schism(&format!("crash-points {arguments} {jobs}"), code).out;
+    let output =
+        here.schism(&format!("crash-points {arguments} {jobs} --no-call-stacks"), code).out;
     let (_, report) = output.trim().rsplit_once("Report  ").unwrap();
     let _ = std::fs::remove_file(here.path("result"));
     std::os::unix::fs::symlink(here.path(report).parent().unwrap(), here.path("result")).unwrap();

@@ -73,6 +73,15 @@ fn a_server_is_restarted_again_after_further_writes() {
 
 #[test]
 #[ignore = "slow tier"]
+fn the_updates_of_a_server_after_a_repair_lose_power() {
+    let here = log_server("no-sync-after-repair", "power-loss");
+    assert!(cause(&search(&here, OPTIONS, 1), "lost `write log`")["first_crash"].is_string());
+    assert_same_findings_from_files(&here);
+    here.schism("replay result/cause-1", 1);
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_server_may_refuse_to_work_on_a_bad_disk_but_not_lose_data() {
     for (by, habit, title) in [
         ("corruption", "no-checksum", "undetected flipped bit"),

@@ -83,7 +83,7 @@ fn a_server_in_an_image_is_checked_on_its_crash_states() {
             "suite.yaml",
             &SUITE.replace("port:", &format!("start: ['{{{{entrypoint}}}}', '{fsync}'], port:")),
         );
-        let mut command = here.command("crash-points suite.yaml --depth 1 --window 100ms --jobs 2 --accept-first-start-failures");
+        let mut command = here.command("crash-points suite.yaml --depth 1 --no-call-stacks --window 100ms --jobs 2 --accept-first-start-failures");
         assert_has(&expect(command.env("XDG_CACHE_HOME", here.path("cache")), code).out, text);
     }
 }

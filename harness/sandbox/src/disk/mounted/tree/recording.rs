@@ -43,7 +43,14 @@ impl Tree {
     }
 
     fn record_content(&self, file: Id) -> io::Result<()> {
-        let (content, mut buffer, mut end) = (File::open(self.content(file))?, ZEROS.to_vec(), 0);
+        let content = File::open(self.content(file))?;
+        if let Some(recorder) = &self.recorder
+            && recorder.options.store_initial(file, &content)?
+        {
+            return Ok(());
+        }
+        let mut buffer = ZEROS.to_vec();
+        let mut end = 0;
         let length = content.metadata()?.len();
         self.record_silently(Effect::Resize { file, length }, &[]);
         while end < length {

@@ -343,6 +343,8 @@ fn compare_with_the_model(seeds: Range<u64>) {
             (script.allowed_states(model), format!("seed {seed}, {model:?}, {:?}", script.steps));
         let mut sets = point.systematic(0..usize::MAX, &script.recording.classes());
         assert_eq!(sets.len(), point.systematic_count(), "{context}");
+        sets.extend(point.sole_survivors(0..usize::MAX, &script.recording.classes()));
+        assert_eq!(sets.len(), point.systematic_count() + point.sole_survivor_count(), "{context}");
         sets.extend((0..20).map(|_| point.random(&mut rng)));
         sets.extend(combinations(&point, &script.smallest_losses()));
         let built = script.built_states(&point, sets);

@@ -1,18 +1,21 @@
 //! The result of a search, as text, JSON, JUnit and HTML. `docs/guides/crash-points.md` lists the fields.
 
+mod cause;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Result;
 use askama::Template;
 use checker::{Finding, Verdict};
-use results::known::{CauseSuggestion, KnownFailure, KnownOutcome};
+use results::known::{KnownFailure, KnownOutcome};
 use results::printable::{for_log, one_line};
 use results::{Style, write_report};
 use sandbox::disk::recording::Model;
 use serde::Serialize;
 
+pub(crate) use self::cause::{Cause, Fate, LostData, OperationStack, Status, TraceLine};
 use crate::Fault;
 
 /// A terminal shows the coverage of at most this many shapes.
@@ -73,136 +76,6 @@ pub(crate) struct Coverage {
     states: Count,
 }
 
-/// A group of failing states, described by the first.
-#[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Cause {
-    pub(crate) number: usize,
-    pub(crate) title: String,
-    /// The title that the same state gets from an earlier crash point.
-    #[serde(skip)]
-    pub(crate) equivalent_title: Option<String>,
-    pub(crate) status: Status,
-    /// The entries that list it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) known: Vec<KnownFailure>,
-    #[serde(skip)]
-    pub(crate) suggestion: CauseSuggestion,
-    pub(crate) before_first_acknowledgement: bool,
-    pub(crate) possible_on_ext4: bool,
-    pub(crate) states: usize,
-    /// The crash whose recovery this one has interrupted.
-    pub(crate) first_crash: Option<String>,
-    pub(crate) crash: String,
-    pub(crate) losses: Vec<LostData>,
-    /// Includes the operations that depend on the listed ones.
-    pub(crate) lost_operations: usize,
-    pub(crate) survived: Option<String>,
-    pub(crate) symptom: String,
-    pub(crate) output: String,
-    pub(crate) trace: Vec<TraceLine>,
-    pub(crate) directory: PathBuf,
-    pub(crate) repeat: String,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Status {
-    #[default]
-    Violation,
-    /// A violation that the test lists as a known failure.
-    Known,
-    /// The suite accepts it.
-    Accepted,
-    /// The recording may lack something that prevents it.
-    Unconfirmed,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct LostData {
-    pub(crate) description: String,
-    pub(crate) file: String,
-    pub(crate) offset: Option<u64>,
-    pub(crate) length: Option<u64>,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct TraceLine {
-    pub(crate) index: usize,
-    pub(crate) operation: String,
-    pub(crate) fate: Fate,
-    #[serde(skip)]
-    pub(crate) follows_gap: bool,
-    /// Whether the workload's output or history has grown since the previous operation.
-    pub(crate) follows_progress: bool,
-}
-
-#[derive(Clone, Copy, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Fate {
-    Done,
-    Lost,
-    Torn,
-    Crash,
-}
-
-impl std::fmt::Display for Fate {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.serialize(f)
-    }
-}
-
-impl Cause {
-    pub(crate) fn heading(&self) -> String {
-        let status = match self.status {
-            Status::Violation => "",
-            Status::Known => " (known)",
-            Status::Accepted => " (accepted)",
-            Status::Unconfirmed => " (unconfirmed)",
-        };
-        self.qualify(&self.title) + status
-    }
-
-    /// Adds to `title` when the crash happened.
-    pub(crate) fn qualify(&self, title: &str) -> String {
-        let remarks = [
-            (self.first_crash.is_some(), ", during a recovery"),
-            (self.before_first_acknowledgement, ", before the first acknowledgement"),
-        ];
-        remarks
-            .iter()
-            .filter(|(applies, _)| *applies)
-            .fold(one_line(title, 300), |text, (_, remark)| text + remark)
-    }
-
-    fn facts(&self, report: &Report) -> Vec<(&'static str, String)> {
-        let mut facts =
-            Vec::from_iter(self.first_crash.clone().map(|it| ("First", format!("a crash {it}"))));
-        facts.push(("Crash", self.crash.clone()));
-        facts.extend(self.losses.iter().map(|it| ("Damage", one_line(&it.description, 400))));
-        let further = self.lost_operations.saturating_sub(self.losses.len());
-        facts.extend(
-            (further > 0)
-                .then(|| ("", format!("later unsynced operations lost with it: {further}"))),
-        );
-        facts.extend(self.survived.clone().map(|it| ("Survived", it)));
-        facts.push(("Result", self.symptom.clone()));
-        let ext4 = if self.possible_on_ext4 { "possible on ext4" } else { "not possible on ext4" };
-        facts.extend(report.model.posix.then(|| ("Model", ext4.to_owned())));
-        facts.push(("States", self.states.to_string()));
-        facts.extend(self.known.iter().map(|it| ("Known", one_line(it.reason.trim(), 400))));
-        facts
-    }
-
-    pub(crate) fn text(&self, report: &Report, style: Style) -> String {
-        let facts: String = self
-            .facts(report)
-            .iter()
-            .map(|(name, text)| style.wrap(&format!("  {name:9}"), text))
-            .collect();
-        format!("Cause {}: {}\n{facts}  Repeat   {}\n", self.number, self.heading(), self.repeat)
-    }
-}
-
 impl Report {
     /// Adds points and states that there are to check.
     pub(crate) fn plan(&mut self, shape: String, points: usize, states: usize) {
@@ -254,18 +127,18 @@ impl Report {
     pub(crate) fn effort(&self) -> String {
         let Report { points, states, distinct_states, .. } = self;
         let ([name, _], seconds) = (self.point_names(), self.duration_ms as f64 / 1e3);
-        let mut text = format!(
-            "checked {points} {name} and {states} systematic states in {seconds:.1} s. Distinct states: {distinct_states}"
-        );
+        let mut text = format!("checked {distinct_states} distinct states in {seconds:.1} s");
         let parts = [
             ("random", self.random_states),
             ("after a second crash", self.recovery_states),
             ("with the corruption detected", self.detected_corruptions),
         ];
         for (name, count) in parts.into_iter().filter(|(_, count)| *count > 0) {
-            let _ = write!(text, "; {name}: {count}");
+            let _ = write!(text, ", {count} of them {name}");
         }
-        text
+        format!(
+            "{text}. With duplicates, that covers {states} systematic states at {points} {name}"
+        )
     }
 
     /// Formats the report for a terminal.
@@ -309,6 +182,10 @@ impl Report {
         let coverage =
             if self.conclusion() == Verdict::Unknown { Verdict::Unknown } else { Verdict::Valid };
         let summary = self.unknown.iter().fold(self.effort(), |text, why| format!("{text}. {why}"));
+        let summary = self
+            .not_checked
+            .iter()
+            .fold(summary, |text, limit| format!("{text}. Not checked: {limit}"));
         let mut findings = vec![finding("coverage".to_owned(), coverage, summary)];
         for cause in &self.causes {
             let verdict = match cause.status {
@@ -329,6 +206,9 @@ impl Report {
         }
         self.verdict = Some(self.verdict());
         self.known = self.known();
+        for cause in self.causes.iter().filter(|it| it.directory.exists()) {
+            cause.write_text(self)?;
+        }
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
         write_report(&directory.join("junit.xml"), junit.as_bytes())?;
         write_report(
