@@ -23,7 +23,7 @@ pub struct Service {
     pub kind: Kind,
     /// Its host name.
     pub hostname: String,
-    /// The lines of its `/etc/hosts`.
+    /// The names that it resolves.
     pub hosts: String,
     /// Its command, user and mounts.
     pub options: RunOptions,
@@ -83,6 +83,7 @@ impl Project {
             subpath: PathBuf::new(),
             content,
             is_read_only: false,
+            remedy: None,
         };
         if let Some(data) = data.filter(|data| {
             container.kind.is_node() && mounts.iter().all(|it| it.target != Path::new(data))
@@ -90,7 +91,7 @@ impl Project {
             mounts.push(writable(
                 data.into(),
                 disk(run, name).join(format!("volume{}", data.replace('/', "-"))),
-                Content::Image,
+                Content::Data,
             ));
         }
         Ok(Service {
@@ -100,6 +101,7 @@ impl Project {
             options: RunOptions {
                 command,
                 user: container.user.clone(),
+                extra_hosts: container.extra_hosts.clone(),
                 working_directory: container.working_dir.clone(),
                 mounts,
                 tmpfs: container.tmpfs.iter().map(PathBuf::from).collect(),
@@ -146,6 +148,27 @@ impl Project {
             subpath,
             content,
             is_read_only: read_only,
+            remedy: self.sharing_remedy(volume, mount),
+        })
+    }
+
+    /// Returns `None` unless several nodes can write the volume.
+    fn sharing_remedy(&self, volume: &Volume, own: &project::Mount) -> Option<String> {
+        let mut writers = Vec::new();
+        for node in self.containers.iter().filter(|it| it.kind.is_node()) {
+            for mount in node.mounts.iter().filter(|it| it.volume == volume.name && !it.read_only) {
+                let writer = format!("{} of {}", mount.target.display(), node.name);
+                if mount.subpath != own.subpath && own.subpath.starts_with(&mount.subpath) {
+                    return Some(format!(
+                        "its directory is inside the outer mount {writer}: make that read-only, or use a named volume for {}",
+                        own.target.display()
+                    ));
+                }
+                writers.push(writer);
+            }
+        }
+        (writers.len() > 1).then(|| {
+            format!("give each node its own volume, instead of one for {}", writers.join(" and "))
         })
     }
 

@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use sandbox::network::NODES_MAX;
 use sandbox::network::fabric::{HARNESS_ADDRESS, Interface};
 use sandbox::process::StopSignal;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 pub(crate) const VERSION: u32 = 1;
 
@@ -70,6 +70,7 @@ pub struct Container {
     /// Whether an exit that its restart policy answers is no violation.
     pub may_exit: bool,
     /// `None`: that of the image.
+    #[serde(default, deserialize_with = "parse_stop_signal")]
     pub stop_signal: Option<StopSignal>,
     /// The `stop_grace_period`.
     pub stop_seconds: Option<u64>,
@@ -230,9 +231,9 @@ impl Project {
         self.containers.iter().map(interface).collect()
     }
 
-    /// Returns the lines of `/etc/hosts` for a container, or else for clients, which are on all networks.
+    /// Returns the names that a container resolves, as lines of `/etc/hosts`. Clients, `None`, are on all networks.
     pub fn hosts(&self, viewer: Option<&Container>) -> String {
-        let mut lines = viewer.map(|it| it.extra_hosts.join("\n") + "\n").unwrap_or_default();
+        let mut lines = String::new();
         for container in &self.containers {
             let mut names = Vec::new();
             for (network, on_network) in &container.names {
@@ -289,6 +290,11 @@ impl Project {
         }
         Ok(())
     }
+}
+
+fn parse_stop_signal<'de, D: Deserializer<'de>>(input: D) -> Result<Option<StopSignal>, D::Error> {
+    let text = Option::<String>::deserialize(input)?;
+    text.map(StopSignal::of_container).transpose().map_err(serde::de::Error::custom)
 }
 
 /// Returns a name without its number: `etcd` for `etcd-1`.

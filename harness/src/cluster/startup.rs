@@ -216,11 +216,14 @@ impl Cluster {
             .namespace(&node.name)
             .context("an image needs network namespaces")?;
         let container = launch.container.as_ref();
+        let std::net::IpAddr::V4(address) = node.address.ip() else { bail!("an image needs IPv4") };
         let guest = Guest {
             name: container.map_or(&node.name, |it| &it.hostname).clone(),
             options: container.map(|it| it.options.clone()),
             home: node.home.clone(),
             hosts: container.map_or(&self.hosts_file, |it| &it.hosts).clone(),
+            address,
+            seed: self.plan.seed,
             launcher: node.schism.clone(),
         };
         Rootfs::mount(&Image::open(image)?, volume.as_deref(), &guest, network, &launch.environment)

@@ -21,9 +21,14 @@ impl OnDisk {
         for node in &self.nodes {
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.disk(node)?.locate_data()?;
+            let missed =
+                recovered_from.as_ref().or(written_instead.as_ref()).or(written_elsewhere.as_ref());
+            let remedy =
+                missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
+            let remedy = remedy.as_deref().unwrap_or(REMEDY);
             if let Some(file) = recovered_from {
                 let why = format!(
-                    "{node} recovered from {file}, which disk faults do not reach; {REMEDY}. \
+                    "{node} recovered from {file}, which disk faults do not reach; {remedy}. \
                      If it holds no data, list it in the target's `files`"
                 );
                 evidence.note(FaultWindow::NOT_COMPLETE, why);
@@ -34,12 +39,12 @@ impl OnDisk {
                     written_elsewhere.map(|it| format!(", but wrote {it}")).unwrap_or_default();
                 unused.push(format!(
                     "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
-                     {REMEDY}. For a server without files, use `kill`"
+                     {remedy}. For a server without files, use `kill`"
                 ));
             } else if let Some(file) = written_instead
                 && !has_storage_role(cluster)?
             {
-                unused.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {REMEDY}"));
+                unused.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {remedy}"));
             } else if let Some(file) = written_elsewhere {
                 evidence.note_unchecked(&format!(
                     "disk faults did not reach files outside {{{{data}}}}, such as {file}"

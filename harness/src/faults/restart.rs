@@ -186,7 +186,8 @@ impl RollingRestart {
             cx.evidence
                 .note_unchecked(&format!("whether {node} shut down cleanly: it {}", shutdown.exit));
         }
-        match failure(&shutdown) {
+        let stops_by_kill = cx.cluster.local_instance(&node).is_ok_and(|it| it.stops_by_kill());
+        match failure(&shutdown).filter(|_| !stops_by_kill) {
             Some(why) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!("{node} {why}")),
             None => cx.evidence.set_effective(true),
         }

@@ -83,6 +83,7 @@ impl<'r> Conductor<'r> {
             probe_service(supervisor, &timer, &generators).await?;
         }
         await_stable_nodes(supervisor).await?;
+        super::idle_replicas::record(supervisor)?;
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
             recorder.note(&changes)?;
         }

@@ -29,6 +29,7 @@ mod fakes;
 pub(crate) mod fault;
 mod final_phase;
 pub mod final_reads;
+mod idle_replicas;
 pub mod judge;
 mod leader_changes;
 mod live;

@@ -7,13 +7,13 @@ use serde_json::Value;
 use super::{entries, items, text, type_check, words};
 
 const APPLIED: &str = "cap_add command configs container_name depends_on deploy domainname entrypoint environment expose \
-    extra_hosts healthcheck hostname image links networks ports post_start restart scale secrets stdin_open stop_grace_period \
+    extra_hosts group_add healthcheck hostname image links networks ports post_start restart scale secrets stdin_open stop_grace_period \
     stop_signal tmpfs user volumes working_dir";
 /// These concern only Docker's own tools. Every container has an init process.
 const IRRELEVANT: &str = "annotations attach build develop init labels logging platform profiles pull_policy pull_refresh_after";
 /// Mostly limits, without which a correct service stays correct.
 const IGNORED: &str = "blkio_config cap_add cap_drop cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_shares \
-    cpus cpuset dns dns_opt dns_search group_add mac_address mem_limit mem_reservation mem_swappiness memswap_limit \
+    cpus cpuset dns dns_opt dns_search mac_address mem_limit mem_reservation mem_swappiness memswap_limit \
     oom_kill_disable oom_score_adj pids_limit read_only security_opt shm_size storage_opt sysctls tty ulimits";
 const OUTSIDE_SANDBOX: &str =
     "device_cgroup_rules devices external_links gpus privileged use_api_socket";
@@ -49,13 +49,9 @@ pub(crate) fn refusal(config: &Value, keys: &Value) -> Option<String> {
         return outside(&format!("cap_add: {name}"));
     }
     for hook in items(&keys["post_start"]) {
-        // The container's user owns all files, as root would.
         if let Some((key, _)) = entries(hook).iter().find(|(key, _)| !has("command user", key)) {
             return Some(format!("`post_start.{key}` is not supported"));
         }
-    }
-    if keys["extra_hosts"].to_string().contains("host-gateway") {
-        return outside("extra_hosts: host-gateway");
     }
     if is_set(&keys["deploy"]["resources"]["reservations"]["devices"]) {
         return outside("deploy.resources.reservations.devices");
@@ -91,7 +87,7 @@ fn refused_mount(config: &Value, mount: &Value) -> Option<String> {
         "tmpfs" => None,
         "volume" => {
             let volume = &config["volumes"][source];
-            let key = ["external", "driver_opts", "driver"]
+            let key = ["driver_opts", "driver"]
                 .into_iter()
                 .find(|it| is_set(&volume[it]) && volume[it] != "local")?;
             Some(format!(
@@ -137,6 +133,9 @@ pub(super) fn ignored(config: &Value, services: &[(&String, &Value)]) -> Vec<Str
                 it["type"] == "tmpfs" && (is_set(&it["tmpfs"]) || is_set(&it["read_only"]))
             })
     });
+    add("extra_hosts: host-gateway", &|keys| {
+        keys["extra_hosts"].to_string().contains("host-gateway")
+    });
     add("platform", &|keys| {
         let platform =
             text(&keys["platform"]).replace("amd64", "x86_64").replace("arm64", "aarch64");
@@ -146,6 +145,11 @@ pub(super) fn ignored(config: &Value, services: &[(&String, &Value)]) -> Vec<Str
         add(&format!("{kind}.mode"), &|keys| {
             items(&keys[kind]).iter().any(|it| is_set(&it["mode"]))
         });
+    }
+    for (name, volume) in entries(&config["volumes"]) {
+        if is_set(&volume["external"]) {
+            ignored.push(format!("the content of the external volume {name}"));
+        }
     }
     let networks = entries(&config["networks"]);
     for (name, network) in &networks {

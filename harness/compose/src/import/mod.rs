@@ -15,6 +15,7 @@ use std::net::Ipv4Addr;
 use anyhow::{Context, Result, bail, ensure};
 use jiff::SignedDuration;
 use sandbox::network::NODES_MAX;
+use sandbox::process::StopSignal;
 use serde_json::Value;
 
 use self::volumes::Volumes;
@@ -128,9 +129,9 @@ impl Importer<'_> {
             built: !keys["build"].is_null(),
             entrypoint: keys["entrypoint"].is_array().then(|| words(&keys["entrypoint"])),
             command: words(&keys["command"]),
-            post_start: items(&keys["post_start"]).iter().map(|it| words(&it["command"])).collect(),
+            post_start: items(&keys["post_start"]).iter().map(hook_command).collect(),
             environment,
-            user: text(&keys["user"]).to_owned(),
+            user: user(keys),
             working_dir: text(&keys["working_dir"]).to_owned(),
             stdin_open: keys["stdin_open"] == true || keys["tty"] == true,
             address: Ipv4Addr::UNSPECIFIED,
@@ -138,7 +139,7 @@ impl Importer<'_> {
             names: network::names(
                 self.config,
                 service,
-                &[&hostname, service, &container_name, &name],
+                &[&hostname, service, &name, &container_name],
             ),
             extra_hosts: network::extra_hosts(keys),
             port: network::first_port(keys),
@@ -155,7 +156,7 @@ impl Importer<'_> {
             may_exit: self.options.may_exit.contains(service),
             stop_signal: keys["stop_signal"]
                 .as_str()
-                .map(|it| it.to_owned().try_into())
+                .map(|it| StopSignal::of_container(it.to_owned()))
                 .transpose()
                 .map_err(anyhow::Error::msg)
                 .context("`stop_signal`")?,
@@ -209,6 +210,22 @@ impl Importer<'_> {
         }
         Ok(dependencies)
     }
+}
+
+/// Returns `USER[:GROUP]`, with `group_add` after further colons.
+fn user(keys: &Value) -> String {
+    let user = text(&keys["user"]);
+    let groups = words(&keys["group_add"]).join(":");
+    match (groups.is_empty(), user.contains(':')) {
+        (true, _) => user.to_owned(),
+        (false, true) => format!("{user}:{groups}"),
+        (false, false) => format!("{user}::{groups}"),
+    }
+}
+
+fn hook_command(hook: &Value) -> Vec<String> {
+    let user = hook["user"].as_str().map(|it| format!("--user={it}"));
+    user.into_iter().chain(words(&hook["command"])).collect()
 }
 
 fn restart(keys: &Value) -> Result<Restart> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result};
+use sandbox::network::fabric::HARNESS_ADDRESS;
 use serde_json::Value;
 
 use super::{entries, items, text, words};
@@ -16,12 +17,15 @@ struct Subnet {
     prefix_bits: u8,
 }
 
-/// Returns the names that Docker's DNS server knows for a container, by network. `own` begins with its host name.
+/// Returns the names that Docker's DNS server knows for a container, by network. `own` begins with its host name, and
+/// ends with the name for reverse lookups, which stays last.
 pub(super) fn names(config: &Value, service: &str, own: &[&String]) -> BTreeMap<String, String> {
     let keys = &config["services"][service];
     let mut common =
         Vec::from_iter(keys["domainname"].as_str().map(|it| format!("{}.{it}", own[0])));
-    common.extend(own.iter().map(|it| (*it).clone()));
+    let own: Vec<String> = own.iter().map(|it| (*it).clone()).collect();
+    let (first, last) = own.split_at(own.len() - 1);
+    common.extend_from_slice(first);
     for (_, other) in entries(&config["services"]) {
         for link in words(&other["links"]) {
             common.extend(link.strip_prefix(&format!("{service}:")).map(str::to_owned));
@@ -31,7 +35,7 @@ pub(super) fn names(config: &Value, service: &str, own: &[&String]) -> BTreeMap<
     for (network, attachment) in entries(&keys["networks"]) {
         let (mut names, domain) =
             (Vec::new(), config["networks"][network]["name"].as_str().unwrap_or(network));
-        for name in [common.clone(), words(&attachment["aliases"])].concat() {
+        for name in [common.clone(), words(&attachment["aliases"]), last.to_vec()].concat() {
             if !names.contains(&name) {
                 names.extend([name.clone(), format!("{name}.{domain}")]);
             }
@@ -42,17 +46,18 @@ pub(super) fn names(config: &Value, service: &str, own: &[&String]) -> BTreeMap<
 }
 
 pub(super) fn extra_hosts(keys: &Value) -> Vec<String> {
+    let line = |name: &str, address: &str| match address {
+        // The gateway is in the run's own network namespace, so no port of the machine is open there.
+        "host-gateway" => format!("{HARNESS_ADDRESS} {name}"),
+        _ => format!("{} {name}", address.trim_matches(['[', ']'])),
+    };
     let mut lines = Vec::new();
     for entry in words(&keys["extra_hosts"]) {
-        lines.extend(
-            entry
-                .split_once(['=', ':'])
-                .map(|(name, address)| format!("{} {name}", address.trim_matches(['[', ']']))),
-        );
+        lines.extend(entry.split_once(['=', ':']).map(|(name, address)| line(name, address)));
     }
     // Early releases of Compose 2 write a map.
     for (name, address) in entries(&keys["extra_hosts"]) {
-        lines.push(format!("{} {name}", text(address)));
+        lines.push(line(name, text(address)));
     }
     lines
 }

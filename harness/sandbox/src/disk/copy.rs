@@ -36,7 +36,7 @@ pub(super) fn copy_entries(from: &Path, to: &Path) -> io::Result<()> {
 fn copy_entry(from: &Path, to: &Path) -> io::Result<()> {
     let metadata = fs::symlink_metadata(from)?;
     if metadata.is_symlink() {
-        return symlink(fs::read_link(from)?, to);
+        symlink(fs::read_link(from)?, to)?;
     } else if metadata.is_dir() {
         fs::create_dir(to)?;
         copy_entries(from, to)?;
@@ -45,11 +45,11 @@ fn copy_entry(from: &Path, to: &Path) -> io::Result<()> {
     } else {
         return Ok(());
     }
-    let copy = fs::metadata(to)?;
+    let copy = fs::symlink_metadata(to)?;
     if (copy.uid(), copy.gid()) != (metadata.uid(), metadata.gid()) {
         lchown(to, Some(metadata.uid()), Some(metadata.gid()))?;
     }
-    fs::set_permissions(to, metadata.permissions())
+    if metadata.is_symlink() { Ok(()) } else { fs::set_permissions(to, metadata.permissions()) }
 }
 
 /// Counts the files of `data` that `copy` lacks, or has with other contents.

@@ -3,7 +3,8 @@
 //! *Invariant*: nothing outside the directory is written, linked or removed. Each entry's parent is resolved as if
 //! the directory were the root, and an existing entry is replaced, never written through.
 //!
-//! All files belong to the user, who may read and write them. Devices and set-user-ID bits are left out.
+//! All files belong to the user, who may read and write them. Devices are left out, and owners and set-user-ID bits
+//! go to a table.
 
 use std::collections::HashSet;
 use std::ffi::OsStr;
@@ -18,6 +19,7 @@ use itertools::Itertools as _;
 use sha2::{Digest, Sha256};
 use tar::{Archive, Entry, EntryType};
 
+use super::owners::Owners;
 use crate::home::resolve;
 
 /// An entry `.wh.NAME` removes `NAME` from lower layers.
@@ -35,10 +37,22 @@ pub(super) fn decompress(path: &Path) -> Result<Box<dyn Read>> {
     })
 }
 
+/// Whether the file begins like a tar archive.
+pub(super) fn is_archive(path: &Path) -> bool {
+    let mut header = [0; 262];
+    decompress(path).is_ok_and(|mut it| it.read_exact(&mut header).is_ok())
+        && header.ends_with(b"ustar")
+}
+
 /// Applies the layer in `file`. Fails afterwards unless its uncompressed contents have this digest.
-pub(super) fn apply_verified(file: &Path, digest: &str, root: &Path) -> Result<()> {
+pub(super) fn apply_verified(
+    file: &Path,
+    digest: &str,
+    root: &Path,
+    owners: &mut Owners,
+) -> Result<()> {
     let mut layer = Hashing(decompress(file)?, Sha256::new());
-    apply(&mut layer, root)?;
+    apply_with_owners(&mut layer, root, owners)?;
     io::copy(&mut layer, &mut io::sink())?;
     ensure!(
         format!("sha256:{}", hex(&layer.1.finalize())) == digest,
@@ -48,12 +62,16 @@ pub(super) fn apply_verified(file: &Path, digest: &str, root: &Path) -> Result<(
 }
 
 pub(super) fn apply(layer: impl Read, root: &Path) -> Result<()> {
+    apply_with_owners(layer, root, &mut Owners::default())
+}
+
+fn apply_with_owners(layer: impl Read, root: &Path, owners: &mut Owners) -> Result<()> {
     let mut written = HashSet::new();
     for entry in Archive::new(layer).entries()? {
         // The error would quote a header, which is binary data if this is no tar archive.
         let Ok(mut entry) = entry else { bail!("an entry is truncated or has an invalid header") };
         let name = entry.path()?.into_owned();
-        apply_entry(&mut entry, &name, root, &mut written).with_context(|| {
+        apply_entry(&mut entry, &name, root, &mut written, owners).with_context(|| {
             format!("failed to unpack {}", name.to_string_lossy().escape_debug())
         })?;
     }
@@ -66,9 +84,10 @@ fn apply_entry(
     name: &Path,
     root: &Path,
     written: &mut HashSet<PathBuf>,
+    owners: &mut Owners,
 ) -> Result<()> {
     let Some((parent, file)) = locate(root, name)? else { return Ok(()) };
-    fs::create_dir_all(&parent)?;
+    create_directories(&parent)?;
     written.extend(parent.ancestors().map(Path::to_owned));
     if file == OPAQUE {
         return Ok(remove_lower(&parent, written)?);
@@ -101,6 +120,7 @@ fn apply_entry(
         }
         _ => {}
     }
+    owners.record(path.strip_prefix(root)?, entry.header());
     written.insert(path);
     Ok(())
 }
@@ -129,6 +149,13 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
         Ok(_) => fs::remove_file(path),
         Err(_) => Ok(()),
     }
+}
+
+/// Creates missing directories that all users of a container can read, whatever the umask is.
+pub(super) fn create_directories(path: &Path) -> io::Result<()> {
+    let missing = path.ancestors().take_while(|it| !it.exists()).collect_vec();
+    fs::create_dir_all(path)?;
+    missing.iter().try_for_each(|it| fs::set_permissions(it, Permissions::from_mode(0o755)))
 }
 
 fn is_directory(path: &Path) -> bool {

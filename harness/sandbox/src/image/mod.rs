@@ -10,15 +10,19 @@
 mod layer;
 mod manifest;
 mod mounts;
+mod names;
+mod overlay;
+mod owners;
 mod rootfs;
+mod seeding;
 #[cfg(test)]
 mod tests;
-mod users;
 mod volumes;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::net::Ipv4Addr;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -26,6 +30,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, ensure};
 
+use crate::isolation::users::id_maps;
 use manifest::{Config, Manifest};
 pub use mounts::{Content, Mount};
 pub use rootfs::{Overlay, Rootfs};
@@ -43,7 +48,11 @@ pub struct Guest {
     pub name: String,
     /// Its directory, which has the same path inside.
     pub home: PathBuf,
-    /// The lines of its `/etc/hosts`.
+    /// Its address.
+    pub address: Ipv4Addr,
+    /// Determines the order of addresses in DNS replies.
+    pub seed: u64,
+    /// The names that it can resolve, in the format of `/etc/hosts`. With `options`, they are served by DNS.
     pub hosts: String,
     /// The program that enters containers.
     pub launcher: PathBuf,
@@ -56,8 +65,10 @@ pub struct Guest {
 pub struct RunOptions {
     /// The entrypoint and its arguments.
     pub command: Vec<String>,
-    /// `USER[:GROUP]`.
+    /// `USER[:GROUP]`, and any supplementary groups after further colons.
     pub user: String,
+    /// Further lines of `/etc/hosts`.
+    pub extra_hosts: Vec<String>,
     /// The working directory.
     pub working_directory: String,
     /// Volumes, bind mounts, secrets and configs.
@@ -75,11 +86,14 @@ pub struct Image {
     /// Its directory in the cache.
     directory: PathBuf,
     config: Config,
+    /// Whether this process is in a virtual machine, where all files of the host belong to root.
+    is_adopted: bool,
 }
 
 impl Image {
     /// Returns the image that a suite names, which stays the same for the life of this process.
     pub fn open(name: &str) -> Result<Image> {
+        id_maps::request();
         let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
         if !opened.contains_key(name) {
             let image = cache().and_then(|cache| Image::open_in(&cache, name));
@@ -102,7 +116,8 @@ impl Image {
 
     /// Takes over an image that another process has [opened](Image::opened).
     pub fn adopt(name: &str, directory: &Path) -> Result<()> {
-        let image = Image::read(name, directory.to_owned())?;
+        id_maps::request();
+        let image = Image { is_adopted: true, ..Image::read(name, directory.to_owned())? };
         OPENED.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), image);
         Ok(())
     }
@@ -112,7 +127,7 @@ impl Image {
         let entry = cache.join(source.cache_key()?);
         let lock = File::create(cache.join("lock"))?;
         lock.lock()?;
-        if !entry.exists() {
+        if !entry.join(owners::FILE).exists() {
             let _ = writeln!(io::stderr(), "unpack  {name} into {}", cache.display());
             let staging = cache.join("staging");
             layer::remove(&staging)?;
@@ -129,18 +144,15 @@ impl Image {
 
     fn read(name: &str, directory: PathBuf) -> Result<Image> {
         let config = manifest::read_json(&directory, "config.json")?;
-        Ok(Image { name: name.to_owned(), directory, config })
+        Ok(Image { name: name.to_owned(), directory, config, is_adopted: false })
     }
 
     /// Returns the command line of a container. As in Docker, another `entrypoint` discards the image's `CMD`.
     pub fn command(&self, entrypoint: Option<&[String]>, arguments: &[String]) -> Vec<String> {
         let process = self.config.process.clone().unwrap_or_default();
         let default = process.cmd.filter(|_| entrypoint.is_none() && arguments.is_empty());
-        [
-            entrypoint.or(process.entrypoint.as_deref()).unwrap_or_default(),
-            default.as_deref().unwrap_or(arguments),
-        ]
-        .concat()
+        let entrypoint = entrypoint.or(process.entrypoint.as_deref()).filter(|it| **it != [""]);
+        [entrypoint.unwrap_or_default(), default.as_deref().unwrap_or(arguments)].concat()
     }
 
     /// Returns the test of its `HEALTHCHECK`, such as `["CMD-SHELL", "pg_isready"]`.
@@ -169,7 +181,7 @@ impl Image {
 enum Source<'a> {
     Directory(&'a Path),
     Archive(&'a Path),
-    Docker { id: String },
+    Local { engine: &'static str, id: String },
 }
 
 impl Source<'_> {
@@ -179,13 +191,20 @@ impl Source<'_> {
         if manifest::is_in(path) {
             return Ok(Source::Directory(path));
         }
-        if path.is_file() {
+        // It may also have a program of that name.
+        if path.is_file() && layer::is_archive(path) {
             return Ok(Source::Archive(path));
         }
-        let id = docker(&["inspect", "--format", "{{.Id}}", "--", name]).context(
-            "it is no archive, OCI directory or local Docker image, and schism pulls no images",
-        )?;
-        Ok(Source::Docker { id })
+        let inspect = |engine: &'static str| {
+            let id = run_engine(engine, &["inspect", "--format", "{{.Id}}", "--", name])?;
+            anyhow::Ok(Source::Local { engine, id })
+        };
+        match inspect("docker").or_else(|error| inspect("podman").or(Err(error))) {
+            Err(_) if path.is_file() => Ok(Source::Archive(path)),
+            found => found.context(
+                "it is no archive, OCI directory or local Docker image, and schism pulls no images",
+            ),
+        }
     }
 
     /// Returns a file name that changes with the contents, and is quick to compute.
@@ -203,7 +222,7 @@ impl Source<'_> {
                     it.ctime_nsec()
                 )
             }
-            Source::Docker { id } => format!("docker-{id}"),
+            Source::Local { engine, id } => format!("{engine}-{id}"),
         })
     }
 
@@ -214,8 +233,8 @@ impl Source<'_> {
         let archive = match self {
             Source::Directory(path) => return Ok(path.into()),
             Source::Archive(path) => *path,
-            Source::Docker { id } => {
-                docker(&["save", "--output", &saved.to_string_lossy(), id])?;
+            Source::Local { engine, id } => {
+                run_engine(engine, &["save", "--output", &saved.to_string_lossy(), id])?;
                 &saved
             }
         };
@@ -228,26 +247,38 @@ impl Source<'_> {
 /// Unpacks the image in `source` into the cache unless it is there. Returns its digest.
 fn unpack(source: &Path, staging: &Path, cache: &Path) -> Result<String> {
     let Manifest { digest, config, layers } = Manifest::read(source)?;
-    if cache.join(&digest).exists() {
+    let cached = cache.join(&digest);
+    if cached.join(owners::FILE).exists() {
         return Ok(digest);
     }
     let image = staging.join("image");
     fs::create_dir_all(image.join("rootfs"))?;
     fs::create_dir(image.join("mounts"))?;
     fs::write(image.join("config.json"), config)?;
+    let mut owners = owners::Owners::default();
     for (number, (file, digest)) in (1..).zip(&layers) {
-        let result = layer::apply_verified(file, digest, &image.join("rootfs"));
+        let result = layer::apply_verified(file, digest, &image.join("rootfs"), &mut owners);
         result.with_context(|| format!("failed to unpack layer {number} of {}", layers.len()))?;
     }
+    fs::write(image.join(owners::FILE), serde_json::to_vec(&owners)?)?;
     rustix::fs::syncfs(File::open(&image)?)?;
-    fs::rename(image, cache.join(&digest))?;
+    if cached.exists() {
+        // An earlier release has unpacked it, and a run may be using those files.
+        fs::rename(image.join(owners::FILE), cached.join(owners::FILE))?;
+    } else {
+        fs::rename(image, cached)?;
+    }
     Ok(digest)
 }
 
-fn docker(arguments: &[&str]) -> Result<String> {
-    let output = Command::new("docker").arg("image").args(arguments).output();
-    let output = output.context("failed to start docker")?;
-    ensure!(output.status.success(), "docker: {}", String::from_utf8_lossy(&output.stderr).trim());
+fn run_engine(engine: &str, arguments: &[&str]) -> Result<String> {
+    let output = Command::new(engine).arg("image").args(arguments).output();
+    let output = output.with_context(|| format!("failed to start {engine}"))?;
+    ensure!(
+        output.status.success(),
+        "{engine}: {}",
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 

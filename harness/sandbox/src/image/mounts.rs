@@ -2,13 +2,18 @@
 //!
 //! *Invariant*: the source of a bind mount is only read. A container gets a copy, without sockets and devices.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, Metadata, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
+use super::layer::create_directories;
+use super::overlay::permit;
+use super::owners::Ownership;
 use crate::home::{resolve, write_file};
+use crate::isolation::identity::Identity;
+use crate::isolation::users::id_maps::{self, NOBODY};
 
 const COPY_BYTES_MAX: u64 = 2 << 30;
 
@@ -25,6 +30,8 @@ pub struct Mount {
     pub content: Content,
     /// Whether writes fail.
     pub is_read_only: bool,
+    /// Why a writable mount is on no node's disk, and how to change that.
+    pub remedy: Option<String>,
 }
 
 /// The initial content of a [`Mount`].
@@ -34,43 +41,73 @@ pub enum Content {
     Empty,
     /// The image's files at the mount point.
     Image,
+    /// The image's files, or else a directory such as the server would have created there.
+    Data,
     /// A copy of this file or directory of the machine.
     Copy(PathBuf),
     /// A file with this text.
     Text(String),
 }
 
-impl Mount {
-    /// Returns the file of the machine of which `path` in the container is a copy.
-    pub(super) fn source_of(&self, path: &Path) -> Option<PathBuf> {
-        let Content::Copy(source) = &self.content else { return None };
-        Some(
-            source
-                .join(&self.subpath)
-                .join(path.strip_prefix(&self.target).ok()?)
-                .components()
-                .collect(),
-        )
-    }
+/// Decides who owns copied files in a container with real users.
+#[derive(Clone, Copy)]
+pub(super) struct CopyOwners {
+    /// The container's user, who gets the files whose owner is unknown.
+    pub(super) user: Identity,
+    pub(super) knows_machine_owners: bool,
+}
 
+impl CopyOwners {
+    /// Returns the ids that a file of the machine has outside the run's user namespace, as Docker shows them.
+    fn of_machine_file(self, seen: Ownership) -> Ownership {
+        let [uid, gid] = id_maps::request();
+        let translate = |id: u32, invoker: u32, fallback: u32| match id {
+            _ if !self.knows_machine_owners => fallback,
+            _ if uid == 0 => id,
+            0 if invoker <= NOBODY => invoker,
+            _ => fallback,
+        };
+        Ownership {
+            uid: translate(seen.uid, uid, self.user.uid),
+            gid: translate(seen.gid, gid, self.user.gid),
+            mode: seen.mode,
+        }
+    }
+}
+
+impl Mount {
     /// Fills the storage, unless another container has. `home` is the directory of the node whose image is at `root`.
-    pub(super) fn seed(&self, root: &Path, home: &Path) -> Result<()> {
+    pub(super) fn seed(&self, root: &Path, home: &Path, owners: Option<CopyOwners>) -> Result<()> {
         let is_empty = self.storage.read_dir().is_ok_and(|mut it| it.next().is_none());
         if self.storage.symlink_metadata().is_ok_and(|it| it.is_symlink() || !is_empty) {
             return Ok(());
         }
         let source = match &self.content {
-            Content::Text(text) => return write_file(&self.storage, text),
+            Content::Text(text) => {
+                return write_file(&self.storage, text).and_then(|()| permit(&self.storage, 0o444));
+            }
             Content::Empty => None,
-            Content::Image => Some(resolve(root, &self.target)?).filter(|it| it.is_dir()),
+            Content::Image | Content::Data => {
+                Some(resolve(root, &self.target)?).filter(|it| it.is_dir())
+            }
             Content::Copy(path) => Some(
                 path.canonicalize()
                     .with_context(|| format!("failed to open {}", path.display()))?,
             ),
         };
-        let Some(source) = source else { return Ok(fs::create_dir_all(&self.storage)?) };
+        let Some(source) = source else {
+            create_directories(&self.storage)?;
+            if let Some(CopyOwners { user, .. }) = owners.filter(|_| self.content == Content::Data)
+            {
+                // Root may start the server as any user.
+                let mode = if user.uid == 0 { 0o1777 } else { 0o755 };
+                Ownership { uid: user.uid, gid: user.gid, mode }.apply(&self.storage)?;
+            }
+            return Ok(());
+        };
         self.storage.parent().map_or(Ok(()), fs::create_dir_all)?;
-        let mut copy = TreeCopy { home: home.canonicalize()?, bytes: 0 };
+        let is_of_machine = matches!(self.content, Content::Copy(_));
+        let mut copy = TreeCopy { home: home.canonicalize()?, bytes: 0, owners, is_of_machine };
         copy.copy(&source, &self.storage).with_context(|| {
             format!("failed to copy {} for {}", source.display(), self.target.display())
         })
@@ -80,6 +117,9 @@ impl Mount {
 struct TreeCopy {
     home: PathBuf,
     bytes: u64,
+    /// `None`: the container has a single id.
+    owners: Option<CopyOwners>,
+    is_of_machine: bool,
 }
 
 impl TreeCopy {
@@ -107,8 +147,17 @@ impl TreeCopy {
                 to,
                 Permissions::from_mode(metadata.permissions().mode() & 0o1777 | 0o700),
             )?;
+        } else {
+            return Ok(());
         }
-        Ok(())
+        self.copy_owner(&metadata, to)
+    }
+
+    fn copy_owner(&self, metadata: &Metadata, to: &Path) -> Result<()> {
+        let Some(owners) = self.owners else { return Ok(()) };
+        let seen = Ownership::of(metadata);
+        let ownership = if self.is_of_machine { owners.of_machine_file(seen) } else { seen };
+        Ok(ownership.apply(to)?)
     }
 
     /// A project that mounts itself would otherwise copy this run, and all earlier ones.

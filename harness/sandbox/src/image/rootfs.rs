@@ -10,36 +10,42 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use nix::mount::{MsFlags, mount};
 
-use super::layer::remove;
 use super::manifest::Process;
-use super::users::{Accounts, User};
+use super::names::Names;
+use super::overlay::{create_directory, mount_image, permit, write_etc};
+use super::owners::Ownership;
 use super::volumes::Volume;
 use super::{ENTRYPOINT, EXEC_SCRIPT, Guest, Image, Mount};
-use crate::disk::DataDirectory;
 use crate::home::{disk_of, resolve, write_file};
 use crate::isolation::container::{self, NAME, USER, with_user};
 use crate::isolation::identity::Identity;
 use crate::isolation::new_root::{self, Bind, Entry, NewRoot, bind};
-use crate::isolation::{self, RUN_VARIABLE};
-use crate::process::Start;
-use crate::process::StopSignal;
+use crate::isolation::users::accounts::{Accounts, User};
+use crate::isolation::users::{confine, emulation, real};
+use crate::isolation::{RUN_VARIABLE, exec};
 use crate::process::output::PIPE_VARIABLE;
+use crate::process::spawner::Spawner;
+use crate::process::{Killer, Start, StopSignal};
 
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// A mounted root file system.
 pub struct Rootfs {
-    image: Image,
-    home: PathBuf,
+    pub(super) image: Image,
+    pub(super) home: PathBuf,
     /// The directory in memory with the overlay.
     directory: PathBuf,
-    settings: NewRoot,
-    volumes: Vec<Volume>,
+    pub(super) settings: NewRoot,
+    pub(super) volumes: Vec<Volume>,
     /// Those that a new disk needs seeded.
-    mounts: Vec<Mount>,
-    shared: Vec<PathBuf>,
+    pub(super) mounts: Vec<Mount>,
+    /// The writable mounts that are not on its disk.
+    shared: Vec<Mount>,
+    /// The directories of the volumes on its disk, as its first start found them.
+    pub(super) volume_owners: Vec<(PathBuf, Ownership)>,
+    names: Names,
+    spawner: Option<Spawner>,
 }
 
 /// The directories of an overlay file system.
@@ -61,35 +67,42 @@ impl Rootfs {
         network: BorrowedFd<'_>,
         environment: &BTreeMap<String, String>,
     ) -> Result<Rootfs> {
-        let directory = mount_overlay(image)
-            .context("failed to mount an overlay, which needs root or Linux 5.11")?;
-        let (root, process) =
-            (directory.join("root"), image.config.process.clone().unwrap_or_default());
+        let process = image.config.process.clone().unwrap_or_default();
         let (mut options, disk) = (node.options.clone().unwrap_or_default(), disk_of(&node.home));
         fs::create_dir_all(&disk)?;
+        let accounts = Accounts::read(&image.root())?;
+        let declared = accounts.user(&declared_user(&options.user, &process));
+        let has_real_users =
+            node.options.is_some() && declared.as_ref().is_ok_and(real::is_available);
+        let directory = mount_image(image, has_real_users)?;
+        let root = directory.join("root");
+        let user = choose_user(declared, &accounts, &root, node)?;
+        if !root.join("tmp").exists() {
+            permit(&create_directory(&root, "tmp".as_ref())?, 0o1777)?;
+        }
         let volumes = match node.options {
             Some(_) => image.anonymous_volumes(&options, &node.home)?,
             None => image.volumes(volume, &node.home)?,
         };
-        for path in volumes
-            .iter()
-            .map(|it| &*it.path)
-            .chain(volume.map(Path::new))
-            .chain([Path::new("/tmp")])
-        {
+        for path in volumes.iter().map(|it| &*it.path).chain(volume.map(Path::new)) {
             create_directory(&root, path)?;
         }
         let mut shared = Vec::new();
         for mount in &mut options.mounts {
             mount.storage = directory.join("mounts").join(&mount.storage);
             if !mount.is_read_only && !mount.storage.starts_with(&disk) {
-                shared.push(mount.storage.clone());
+                shared.push(mount.clone());
             }
+        }
+        for written in
+            shared.iter().map(|it| &it.storage).chain([&node.home]).filter_map(|it| it.parent())
+        {
+            confine(written)?;
         }
         let namespace = directory.join("network");
         File::create(&namespace)?;
         bind(format!("/proc/self/fd/{}", network.as_raw_fd()).as_ref(), &namespace)?;
-        write_names(&root, node)?;
+        let names = Names::provide(&root, node, network)?;
         let settings = NewRoot {
             root,
             binds: binds(&node.home, &volumes, &options.mounts, &options.tmpfs)?,
@@ -97,8 +110,11 @@ impl Rootfs {
             hostname: node.name.clone(),
             working_directory: Path::new("/")
                 .join(or_else(&options.working_directory, process.working_dir.as_deref())),
-            environment: image_environment(&process, node).chain(environment.clone()).collect(),
-            identity: Identity::ORDINARY,
+            environment: image_environment(&process, node, &user)
+                .chain(environment.clone())
+                .collect(),
+            user,
+            user_namespace: has_real_users.then(|| directory.join("users")),
             keeps_stdin_open: options.keeps_stdin_open,
             entry: Entry::Main,
         };
@@ -110,44 +126,60 @@ impl Rootfs {
             volumes,
             mounts: options.mounts,
             shared,
+            volume_owners: Vec::new(),
+            names,
+            spawner: None,
         };
-        let user = rootfs.choose_user(or_else(&options.user, process.user.as_deref()), node)?;
-        rootfs.settings.identity = user.identity;
-        rootfs.settings.environment.entry("HOME".to_owned()).or_insert(user.home);
+        rootfs.prepare_users()?;
         rootfs.write_exec_script(node)?;
         write_file(&node.home.join("image"), &format!("sha256:{}\n", image.digest()))?;
         Ok(rootfs)
     }
 
-    /// Returns the user of the container, and adds it to the image if it is schism's own.
-    fn choose_user(&self, declared: &str, node: &Guest) -> Result<User> {
-        let root = &self.settings.root;
-        let accounts = Accounts::read(root)?;
-        match (accounts.user(declared), &node.options) {
-            (Ok(user), _) if user.identity.uid != 0 && node.options.is_some() => return Ok(user),
-            (user, Some(options)) => {
-                let switch = |word: &String| {
-                    accounts
-                        .user_after(word)
-                        .or_else(|| accounts.user_after_switch(&self.find_script(word)?))
-                };
-                let user = user?;
-                return Ok(switch(&options.command.join(" "))
-                    .or_else(|| options.command.iter().find_map(switch))
-                    .unwrap_or(user));
+    fn prepare_users(&mut self) -> Result<()> {
+        let NewRoot { root, user, user_namespace, .. } = &self.settings;
+        if let Some(path) = user_namespace {
+            real::create_namespace(path)?;
+            // The node's directory has the clock library, and may be below `/root`.
+            for home in [self.home.clone(), self.home.canonicalize()?] {
+                for directory in home.ancestors() {
+                    permit(&resolve(root, directory)?, 0o011)?;
+                }
             }
-            (Ok(user), None)
-                if user.identity.uid != 0 && accounts.has_user(&user.identity.uid.to_string()) =>
-            {
-                return Ok(user);
-            }
-            (_, None) => {}
+            let Identity { uid, gid, .. } = user.identity;
+            Ownership { uid, gid, mode: 0o755 }.apply(&self.home)?;
+        } else if user.identity.ignores_changes {
+            self.spawner = Some(emulation::enable()?);
         }
-        if !accounts.has_user(&USER.to_string()) {
-            write_etc(root, "passwd", &with_user(&accounts.users, &node.home))?;
-            write_etc(root, "group", &format!("{NAME}:x:{USER}:\n{}", accounts.groups))?;
+        Ok(())
+    }
+
+    pub(super) fn has_real_users(&self) -> bool {
+        self.settings.user_namespace.is_some()
+    }
+
+    /// Lets all users of the container read and write a file in the node's directory, if it exists.
+    pub fn share_file(&self, path: &Path) -> Result<()> {
+        if self.has_real_users() { permit(path, 0o666) } else { Ok(()) }
+    }
+
+    /// Returns the thread that must start the container, unless that of a mounted disk does.
+    pub fn spawner(&self) -> Option<&Spawner> {
+        self.spawner.as_ref()
+    }
+
+    /// Notes that the container has started, so that its names resolve until `process` ends.
+    pub fn attach(&mut self, process: Killer) {
+        self.remember_volume_owners();
+        if let Some(server) = &self.names.server {
+            server.register(process);
         }
-        Ok(User { identity: Identity::ORDINARY, home: node.home.display().to_string() })
+    }
+
+    /// Whether it shares a name with other containers, and has had no traffic.
+    pub fn is_idle_replica(&mut self) -> Result<bool> {
+        let Some(traffic) = &mut self.names.traffic else { return Ok(false) };
+        Ok(traffic.is_idle(exec::is_listening(&self.home).unwrap_or(false))?)
     }
 
     /// Returns the paths in the container at which `program` is looked for.
@@ -158,16 +190,6 @@ impl Rootfs {
             .split(':')
             .map(|it| self.settings.working_directory.join(it).join(program))
             .collect()
-    }
-
-    /// Returns the file of the machine that a word of the command names, in a bind mount or in the image.
-    fn find_script(&self, word: &str) -> Option<PathBuf> {
-        let mut paths = self.search_paths(word.as_ref());
-        paths.push(self.settings.working_directory.join(word));
-        paths.iter().find_map(|path| {
-            let mounted = self.mounts.iter().find_map(|it| it.source_of(path));
-            mounted.or(resolve(&self.settings.root, path).ok()).filter(|it| it.is_file())
-        })
     }
 
     /// Returns how the harness must start a container to run `start` in this image.
@@ -214,30 +236,23 @@ impl Rootfs {
         Ok(())
     }
 
-    /// Copies the image's contents of each volume to a new disk, as Docker does.
-    pub fn seed_volumes(&mut self, data: &DataDirectory) -> Result<()> {
-        for mount in &self.mounts {
-            mount.seed(&self.settings.root, &self.home)?;
-            data.settle()?;
-        }
-        self.mounts.retain(|it| it.storage.starts_with(disk_of(&self.home)));
-        let seed =
-            |it: &Volume| data.seed(&it.subdirectory, &resolve(&self.settings.root, &it.path)?);
-        self.volumes.iter().try_for_each(seed)
-    }
-
     /// Returns the directories of its overlay.
     pub fn overlay(&self) -> Overlay {
         Overlay {
             root: self.settings.root.clone(),
             changes: self.directory.join("upper"),
-            shared: self.shared.clone(),
+            shared: self.shared.iter().map(|it| it.storage.clone()).collect(),
         }
+    }
+
+    /// Returns how to put `file` on the node's disk, if it is on a mount that several nodes write.
+    pub fn remedy_for(&self, file: &Path) -> Option<String> {
+        self.shared.iter().find(|it| file.starts_with(&it.storage))?.remedy.clone()
     }
 
     /// Returns the image's `STOPSIGNAL`, if it has one that is supported.
     pub fn stop_signal(&self) -> Option<StopSignal> {
-        self.image.config.process.as_ref()?.stop_signal.clone()?.try_into().ok()
+        StopSignal::of_container(self.image.config.process.as_ref()?.stop_signal.clone()?).ok()
     }
 
     /// Returns an environment variable of the server. It is empty if it is not set.
@@ -264,27 +279,37 @@ impl Rootfs {
     }
 }
 
-/// Returns a new directory in memory whose entry `root` is the overlay.
-fn mount_overlay(image: &Image) -> Result<PathBuf> {
-    ensure!(isolation::inside().is_some(), "this process has no mount namespace of its own");
-    let mounts = image.directory.join("mounts");
-    let number = fs::read_dir(&mounts)?.count();
-    if number == 0 {
-        mount(Some("tmpfs"), &mounts, Some("tmpfs"), MsFlags::empty(), None::<&str>)?;
+/// Returns the container's `user`. Supplementary groups alone are added to the user of the image.
+fn declared_user(own: &str, image: &Process) -> String {
+    let of_image = image.user.as_deref().unwrap_or_default();
+    match own.strip_prefix("::") {
+        Some(groups) if of_image.contains(':') => format!("{of_image}:{groups}"),
+        Some(groups) => format!("{of_image}::{groups}"),
+        None => or_else(own, Some(of_image)).to_owned(),
     }
-    let directory = mounts.join(number.to_string());
-    let [upper, work, root] = ["upper", "work", "root"].map(|it| directory.join(it));
-    [&upper, &work, &root].into_iter().try_for_each(fs::create_dir_all)?;
-    // Options cannot contain every path, but they can name an open directory.
-    let open = [File::open(image.root())?, File::open(upper)?, File::open(work)?];
-    let [lower, upper, work] =
-        open.each_ref().map(|it| format!("/proc/self/fd/{}", it.as_raw_fd()));
-    let attempt = |more: &str| {
-        let options = format!("lowerdir={lower},upperdir={upper},workdir={work}{more}");
-        mount(Some("overlay"), &root, Some("overlay"), MsFlags::empty(), Some(options.as_str()))
-    };
-    attempt(",userxattr").or_else(|_| attempt(""))?;
-    Ok(directory)
+}
+
+/// Returns the user of the container, and adds it to the image if it is schism's own.
+fn choose_user(
+    declared: Result<User>,
+    accounts: &Accounts,
+    root: &Path,
+    node: &Guest,
+) -> Result<User> {
+    let is_ordinary =
+        |it: &User| it.identity.uid != 0 && accounts.has_user(&it.identity.uid.to_string());
+    if node.options.is_some() || declared.as_ref().is_ok_and(is_ordinary) {
+        return declared;
+    }
+    if !accounts.has_user(&USER.to_string()) {
+        write_etc(root, "passwd", &with_user(&accounts.users, &node.home))?;
+        write_etc(root, "group", &format!("{NAME}:x:{USER}:\n{}", accounts.groups))?;
+    }
+    Ok(User {
+        identity: Identity::ORDINARY,
+        groups: Vec::new(),
+        home: node.home.display().to_string(),
+    })
 }
 
 fn binds(
@@ -316,33 +341,18 @@ fn or_else<'a>(own: &'a str, of_image: Option<&'a str>) -> &'a str {
     if own.is_empty() { of_image.unwrap_or_default() } else { own }
 }
 
-fn write_names(root: &Path, node: &Guest) -> Result<()> {
-    write_etc(root, "hosts", &format!("127.0.0.1 localhost\n{}", node.hosts))?;
-    write_etc(root, "hostname", &format!("{}\n", node.name))?;
-    // Nothing listens at Docker's address, so the lookup of any other name fails at once.
-    write_etc(root, "resolv.conf", "nameserver 127.0.0.11\noptions ndots:0\n")
-}
-
-fn write_etc(root: &Path, name: &str, text: &str) -> Result<()> {
-    let path = create_directory(root, "etc".as_ref())?.join(name);
-    remove(&path)?;
-    write_file(&path, text)
-}
-
-fn image_environment(process: &Process, node: &Guest) -> impl Iterator<Item = (String, String)> {
+fn image_environment(
+    process: &Process,
+    node: &Guest,
+    user: &User,
+) -> impl Iterator<Item = (String, String)> {
     let defaults = [
         ("PATH", DEFAULT_PATH.to_owned()),
+        ("HOME", user.home.clone()),
         ("HOSTNAME", node.name.clone()),
         (RUN_VARIABLE, std::env::var(RUN_VARIABLE).unwrap_or_default()),
     ];
     let own = process.env.iter().flatten().filter_map(|it| it.split_once('='));
     let all = defaults.into_iter().chain(own.map(|(name, value)| (name, value.to_owned())));
     all.map(|(name, value)| (name.to_owned(), value))
-}
-
-fn create_directory(root: &Path, path: &Path) -> Result<PathBuf> {
-    let resolved = resolve(root, path)?;
-    fs::create_dir_all(&resolved)
-        .with_context(|| format!("failed to create {} in the image", path.display()))?;
-    Ok(resolved)
 }

@@ -19,7 +19,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::fcntl::OFlag;
@@ -32,7 +32,7 @@ use nix::unistd::pipe2;
 use super::identity::Identity;
 use super::namespaces::OWN_PROCESS;
 use super::new_root::{Entry, NewRoot, protect_sysctls};
-use super::{assert_single_threaded, exec, private_tmp, warden};
+use super::{assert_single_threaded, exec, private_tmp, users, warden};
 
 /// Name of the hidden command.
 pub const COMMAND: &str = "contain";
@@ -56,9 +56,11 @@ pub fn command(home: &Path, program: &Path, arguments: &[String]) -> io::Result<
 ///
 /// *Requires* a single-threaded process with the rights of a run's sandbox.
 pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()> {
+    let mut image = NewRoot::requested()?;
+    let words = exec::select_user(words, image.as_mut())?;
     let [program, arguments @ ..] = words else { bail!("no program to start") };
     assert_single_threaded()?;
-    let (image, mut command) = (NewRoot::requested()?, Command::new(program));
+    let mut command = Command::new(program);
     command.args(arguments);
     if let Some(image) = &image {
         command.env_clear().envs(&image.environment);
@@ -76,7 +78,11 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
     let (stdin, _never_written) = io::pipe()?;
     if main.is_some_and(|it| it.keeps_stdin_open) {
         command.stdin(stdin);
+    } else if main.is_some() {
+        // That is the container's own `/dev/null`.
+        command.stdin(Stdio::null());
     }
+    let user_namespace = image.as_ref().map_or(Ok(None), NewRoot::prepare_users)?;
     if has_own_network {
         // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
         let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
@@ -103,7 +109,10 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
             if let Some(image) = &image {
                 // This fails where `/proc` is not ours, and then it is read-only already.
                 let _ = protect_sysctls();
-                warn_if_root(image.identity.assume(OWN_PROCESS.as_ref()));
+                warn_if_root(match &user_namespace {
+                    Some(namespace) => users::real::assume(&image.user, namespace),
+                    None => image.user.identity.assume(OWN_PROCESS.as_ref()),
+                });
             }
             // Without the lock, the container counts as not running.
             let _ = published.as_ref().map(File::lock);

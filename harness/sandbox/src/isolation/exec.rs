@@ -2,6 +2,7 @@
 //!
 //! A file has the id of the container's outer process. It is locked from when all mounts are in place until the end.
 
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
 use std::os::unix::ffi::OsStrExt;
@@ -13,6 +14,8 @@ use anyhow::{Result, anyhow, ensure};
 use nix::sched::{CloneFlags, setns};
 
 use super::new_root::NewRoot;
+use super::users::accounts::Accounts;
+use super::users::{emulation, real};
 
 /// The file with the id, in the node's directory.
 pub const PID_FILE: &str = "container.pid";
@@ -55,10 +58,25 @@ pub fn process_directory(home: &Path) -> Result<PathBuf> {
 /// Whether the container of the node at `home` listens on any TCP port. Fails unless it is running.
 pub fn is_listening(home: &Path) -> Result<bool> {
     const LISTEN: &str = "0A";
+    /// 127.0.0.11, where the harness listens.
+    const DNS_ADDRESS: &str = " 0B00007F:";
     let directory = process_directory(home)?;
     let tables = ["net/tcp", "net/tcp6"]
         .map(|it| fs::read_to_string(directory.join(it)).unwrap_or_default());
-    Ok(tables.concat().lines().any(|line| line.split_whitespace().nth(3) == Some(LISTEN)))
+    let is_server =
+        |line: &str| line.split_whitespace().nth(3) == Some(LISTEN) && !line.contains(DNS_ADDRESS);
+    Ok(tables.concat().lines().any(is_server))
+}
+
+/// Applies a leading `--user=USER[:GROUP]` to `image`, and returns the other words.
+pub(super) fn select_user<'w>(
+    words: &'w [OsString],
+    image: Option<&mut NewRoot>,
+) -> Result<&'w [OsString]> {
+    let name = words.first().and_then(|it| it.to_str()?.strip_prefix("--user="));
+    let Some((name, image)) = name.zip(image) else { return Ok(words) };
+    image.user = Accounts::read(&image.root)?.user(name)?;
+    Ok(&words[1..])
 }
 
 /// Runs `command`, and exits with its code. Returns only after an error.
@@ -105,11 +123,21 @@ fn is_ending() -> bool {
 
 fn join(home: &Path, image: &NewRoot) -> Result<()> {
     let (namespaces, own) = (process_directory(home)?.join("ns"), File::open("/proc/self")?);
+    let user_namespace = image.prepare_users()?;
+    if user_namespace.is_none() && image.user.identity.ignores_changes {
+        // If this fails, so does a change of user.
+        let _ = emulation::enable_for_command();
+    }
     for name in ["ipc", "uts", "net", "pid_for_children", "mnt"] {
         setns(File::open(namespaces.join(name))?, CloneFlags::empty())?;
     }
+    if let Some(namespace) = &user_namespace {
+        // As in Docker, the user need not have access to its working directory.
+        std::env::set_current_dir(&image.working_directory)?;
+        return real::assume(&image.user, namespace);
+    }
     // Only the children of this process appear in the container's `/proc`.
     nix::unistd::fchdir(own)?;
-    image.identity.assume(".".as_ref())?;
+    image.user.identity.assume(".".as_ref())?;
     Ok(std::env::set_current_dir(&image.working_directory)?)
 }

@@ -1,7 +1,7 @@
-//! The user of a container.
+//! The user of a container with a single id, who owns all its files.
 //!
-//! Without root, a user namespace can map only one user. So a container has one, who owns all its files. In a
-//! container that Docker would start as root, changes of owner and user succeed without any effect.
+//! In such a container that Docker would start as root, changes of owner and of supplementary groups succeed without
+//! any effect.
 
 #![expect(unsafe_code, reason = "nix does not wrap capset")]
 
@@ -17,19 +17,13 @@ use serde::{Deserialize, Serialize};
 use super::{namespaces, seccomp};
 
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
-const CHANGES_OF_USER: &[libc::c_long] = &[
+const IGNORED_CALLS: &[libc::c_long] = &[
     #[cfg(target_arch = "x86_64")]
     libc::SYS_chown,
     #[cfg(target_arch = "x86_64")]
     libc::SYS_lchown,
     libc::SYS_fchown,
     libc::SYS_fchownat,
-    libc::SYS_setuid,
-    libc::SYS_setgid,
-    libc::SYS_setreuid,
-    libc::SYS_setregid,
-    libc::SYS_setresuid,
-    libc::SYS_setresgid,
     libc::SYS_setgroups,
 ];
 
@@ -53,7 +47,7 @@ impl Identity {
             .context("failed to change its user")?;
         if self.ignores_changes {
             // The error number 0 is a success.
-            seccomp::install(CHANGES_OF_USER, libc::SECCOMP_RET_ERRNO, 0)
+            seccomp::install(IGNORED_CALLS, libc::SECCOMP_RET_ERRNO, 0)
                 .context("failed to install a seccomp filter")?;
         }
         Ok(drop_capabilities()?)

@@ -15,14 +15,15 @@
 //! statuses it needs as evidence.
 //!
 //! *Invariants*: each of the three processes dies with its parent (`PR_SET_PDEATHSIG`), even if the
-//! parent ends between `fork` and that call. A signal from the terminal reaches the harness exactly
+//! parent ends between `fork` and that call. In a run with images, init first resets the owners of their files.
+//! A signal from the terminal reaches the harness exactly
 //! once: init has a session of its own, so Ctrl-C reaches only the outer process, which passes it
 //! on. (As a consequence, Ctrl-Z stops only the outer process, and the run continues.)
 //!
 //! Servers other than the bundled store get a sandbox of their own below that, see `container.rs`.
 //!
 //! All `unsafe` code of this crate is in this module (forks in `warden`, the environment in
-//! `mark_run`, the steps between fork and exec in [`fork_setup`], `seccomp`, `sync_calls` and `identity`) and in the packet sockets of
+//! `mark_run`, the steps between fork and exec in [`fork_setup`], `seccomp`, `sync_calls`, `users` and `identity`) and in the packet sockets of
 //! [`fabric`](crate::network::fabric).
 //!
 //! Source: namespaces(7), `pid_namespaces(7)`, `user_namespaces(7)`, prctl(2).
@@ -38,6 +39,7 @@ pub mod private_tmp;
 mod refusal;
 mod seccomp;
 pub(crate) mod sync_calls;
+pub(crate) mod users;
 mod warden;
 
 use std::sync::OnceLock;
@@ -83,8 +85,11 @@ pub fn enter() -> Result<Inside, SandboxError> {
     namespaces::unshare_run(privilege)?;
     let own_proc = warden::descend(
         |status| warden::exit_code(status, "the sandbox"),
-        |status| warden::exit_code(status, "the harness"),
-        &|| {},
+        |status| {
+            users::release::finish();
+            warden::exit_code(status, "the harness")
+        },
+        &users::release::prepare,
     )?;
     let inside = Inside { tier: format!("namespaces ({privilege})"), run, own_proc };
     Ok(INSIDE.get_or_init(|| inside).clone())

@@ -6,7 +6,7 @@
 //!
 //! With `CAP_SYS_ADMIN` and `CAP_NET_ADMIN` no user namespace is needed. Without them, a user
 //! namespace grants both inside it. The user is root in there, but files created still belong to
-//! the user outside, because only that identity is mapped.
+//! the user outside, because only that identity is mapped. A run with images also maps its subordinate ids.
 //!
 //! Source: `user_namespaces(7)`, "Defining user and group ID mappings".
 
@@ -21,6 +21,7 @@ use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
 
+use super::users::id_maps::Mapper;
 use super::{SandboxError, Step};
 
 pub(super) const OWN_PROCESS: &str = "/proc/self";
@@ -79,10 +80,16 @@ pub(super) fn unshare_with(
 ) -> Result<(), SandboxError> {
     let (uid, gid) = (geteuid().as_raw(), getegid().as_raw());
     flags |= CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
+    let mut mapper = None;
     if privilege == Privilege::User {
         flags |= CloneFlags::CLONE_NEWUSER;
+        mapper = Mapper::start();
     }
-    unshare(flags).map_err(|errno| SandboxError::refused(Step::Unshare, errno))?;
+    let unshared = unshare(flags);
+    if let Some(mapper) = mapper {
+        mapper.finish();
+    }
+    unshared.map_err(|errno| SandboxError::refused(Step::Unshare, errno))?;
     if privilege == Privilege::User {
         map_identity(OWN_PROCESS.as_ref(), (0, 0), (uid, gid))
             .map_err(|error| SandboxError::refused(Step::Map, errno_of(&error)))?;
@@ -94,15 +101,20 @@ pub(super) fn unshare_with(
 
 /// Maps the user and group of this process, `outside`, to others `inside` the user namespace that it
 /// has entered. An ordinary user may map a group only after giving up `setgroups`, which could
-/// otherwise drop a group that denies access to something.
+/// otherwise drop a group that denies access to something. A map that is written already stays.
 pub(super) fn map_identity(
     process: &Path,
     inside: (u32, u32),
     outside: (u32, u32),
 ) -> io::Result<()> {
-    fs::write(process.join("setgroups"), "deny")?;
-    fs::write(process.join("uid_map"), format!("{} {} 1", inside.0, outside.0))?;
-    fs::write(process.join("gid_map"), format!("{} {} 1", inside.1, outside.1))
+    if fs::read(process.join("uid_map"))?.is_empty() {
+        fs::write(process.join("uid_map"), format!("{} {} 1", inside.0, outside.0))?;
+    }
+    if fs::read(process.join("gid_map"))?.is_empty() {
+        fs::write(process.join("setgroups"), "deny")?;
+        fs::write(process.join("gid_map"), format!("{} {} 1", inside.1, outside.1))?;
+    }
+    Ok(())
 }
 
 /// Mounts a `/proc` that shows the new PID namespace. *Requires*: to be in that namespace.

@@ -4,17 +4,18 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, setns, unshare};
+use nix::sys::stat::{Mode, SFlag, mknod, umask};
 use nix::sys::statvfs::statvfs;
 use nix::unistd::{chdir, pivot_root, sethostname};
 use serde::{Deserialize, Serialize};
 
-use super::identity::Identity;
+use super::users::accounts::User;
 use crate::home::resolve;
 
 /// The environment variable that names a JSON file with a [`NewRoot`].
@@ -32,7 +33,9 @@ pub(crate) struct NewRoot {
     pub(crate) working_directory: PathBuf,
     /// All environment variables.
     pub environment: BTreeMap<String, String>,
-    pub(crate) identity: Identity,
+    pub(crate) user: User,
+    /// `None`: the container has a single id.
+    pub(crate) user_namespace: Option<PathBuf>,
     pub(crate) keeps_stdin_open: bool,
     pub(crate) entry: Entry,
 }
@@ -105,6 +108,13 @@ impl NewRoot {
             .transpose()
     }
 
+    /// Opens its user namespace, whose path is not visible inside. With real users, it also sets Docker's umask.
+    pub(super) fn prepare_users(&self) -> Result<Option<File>> {
+        let Some(path) = &self.user_namespace else { return Ok(None) };
+        umask(Mode::S_IWGRP | Mode::S_IWOTH);
+        Ok(Some(File::open(path)?))
+    }
+
     /// *Requires* a private mount namespace.
     pub(super) fn enter(&self) -> Result<()> {
         setns(File::open(&self.network)?, CloneFlags::CLONE_NEWNET)?;
@@ -141,8 +151,13 @@ impl NewRoot {
         for device in
             ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"]
         {
-            if Path::new(device).exists() {
-                self.share(device)?;
+            let Ok(metadata) = fs::metadata(device) else { continue };
+            // A change of its owner or mode must not reach the machine's device.
+            let own = resolve(&self.root, device.as_ref())?;
+            if mknod(&own, SFlag::S_IFCHR, Mode::empty(), metadata.rdev()).is_ok() {
+                fs::set_permissions(own, metadata.permissions())?;
+            } else {
+                make_read_only(&self.share(device)?)?;
             }
         }
         for (name, target) in [

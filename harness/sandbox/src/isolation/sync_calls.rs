@@ -41,16 +41,24 @@ pub(crate) fn intercept(rules: &[Rule], handler: Handler) -> io::Result<()> {
     // The listener starts first. With the filter, it would wait for its own end.
     std::thread::Builder::new().name("sync-calls".into()).spawn(move || {
         let Ok(listener) = receiver.recv() else { return };
-        while await_call(&listener) {
-            let Some(call) = BlockedCall::receive(&listener) else { continue };
-            let handler = Arc::clone(&handler);
-            std::thread::spawn(move || handler(call));
-        }
+        serve(&listener, &handler);
     })?;
+    sender.send(Arc::new(listen(rules)?)).map_err(io::Error::other)
+}
+
+/// Returns once no thread has the filter any more.
+pub(super) fn serve(listener: &Arc<OwnedFd>, handler: &Handler) {
+    while await_call(listener) {
+        let Some(call) = BlockedCall::receive(listener) else { continue };
+        let handler = Arc::clone(handler);
+        std::thread::spawn(move || handler(call));
+    }
+}
+
+/// Installs the filter in this thread, and returns its listener.
+pub(super) fn listen(rules: &[Rule]) -> io::Result<OwnedFd> {
     // The flag keeps signals from interrupting a received call, and needs Linux 5.19.
-    let listener = install(rules, libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
-        .or_else(|_| install(rules, 0))?;
-    sender.send(Arc::new(listener)).map_err(io::Error::other)
+    install(rules, libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV).or_else(|_| install(rules, 0))
 }
 
 fn install(rules: &[Rule], flags: libc::c_ulong) -> io::Result<OwnedFd> {

@@ -26,6 +26,8 @@ use super::{SandboxError, Step};
 
 /// Exit code if the child was killed by a signal.
 const DIED_BY_SIGNAL: i32 = 255;
+/// The parent-death signal of an init that has work to do before it ends.
+pub(super) const PARENT_DIED: Signal = Signal::SIGPWR;
 
 /// Forks twice. Returns in the grandchild, the ward of init, and reports whether it has its own
 /// `/proc`. The outer process and init never return: `outer` and `init` turn the way in which their
@@ -59,9 +61,11 @@ pub(super) fn descend(
     Ok(own_proc)
 }
 
-/// Returns the signals that the two processes wait for: those they pass on, and SIGCHLD.
+/// Returns the signals that the two processes wait for: those they pass on, SIGCHLD and [`PARENT_DIED`].
 fn watched() -> SigSet {
-    [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGCHLD].into_iter().collect()
+    [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGCHLD, PARENT_DIED]
+        .into_iter()
+        .collect()
 }
 
 /// Forks. Returns the child's id in the parent, and `None` in the child.
@@ -72,6 +76,18 @@ pub(super) fn fork_single_threaded() -> nix::Result<Option<Pid>> {
     match unsafe { fork() }? {
         ForkResult::Parent { child } => Ok(Some(child)),
         ForkResult::Child => Ok(None),
+    }
+}
+
+/// Starts a child that exits with 0 if `work` returns true. *Requires* that `work` neither allocates nor locks.
+#[expect(unsafe_code, reason = "fork(2)")]
+pub(super) fn fork_for_system_calls(work: &dyn Fn() -> bool) -> nix::Result<Pid> {
+    // SAFETY: the child only makes system calls, and exits without running destructors.
+    unsafe {
+        match fork()? {
+            ForkResult::Parent { child } => Ok(child),
+            ForkResult::Child => nix::libc::_exit(i32::from(!work())),
+        }
     }
 }
 
@@ -122,6 +138,7 @@ fn supervise(ward: Pid) -> WaitStatus {
                     return status;
                 }
             }
+            Ok(PARENT_DIED) => return WaitStatus::Exited(ward, DIED_BY_SIGNAL),
             // The ward may have ended already. Then its SIGCHLD follows.
             Ok(signal) => drop(kill(ward, signal)),
             Err(_interrupted) => {}

@@ -1,5 +1,6 @@
 //! Networks between nodes, with partitions and impaired links.
 
+pub(crate) mod dns;
 pub mod fabric;
 pub mod grudge;
 pub mod impairment;

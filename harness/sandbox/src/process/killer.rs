@@ -17,6 +17,12 @@ impl Killer {
         self.0.strong_count() == 0
     }
 
+    /// Whether the container is running or paused.
+    pub(crate) fn is_running(&self) -> bool {
+        let outer = self.0.upgrade().map(|pid| *pid);
+        outer.is_some_and(|pid| super::proc_stat::states(pid).is_ok_and(|it| it != "Z"))
+    }
+
     /// Sends SIGKILL to every process in the container, and returns whether there was any. Afterwards none
     /// of them returns from a system call. Killing init alone has that effect only once init has run.
     pub fn kill_each(&self) -> io::Result<bool> {

@@ -8,6 +8,15 @@ use serde::{Deserialize, Serialize};
 #[serde(try_from = "String", into = "String")]
 pub struct StopSignal(pub Signal);
 
+impl StopSignal {
+    /// Parses the stop signal of a container. As in Docker, that may also be SIGKILL.
+    #[doc(hidden)]
+    pub fn of_container(text: String) -> Result<StopSignal, String> {
+        let is_kill = matches!(&*text.to_uppercase(), "SIGKILL" | "KILL" | "9");
+        if is_kill { Ok(StopSignal(Signal::SIGKILL)) } else { text.try_into() }
+    }
+}
+
 impl TryFrom<String> for StopSignal {
     type Error = String;
 

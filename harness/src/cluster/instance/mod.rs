@@ -104,9 +104,13 @@ impl Instance {
             let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
             let start = in_image.as_ref().unwrap_or(&self.start);
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
+            let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
             let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;
             if let Some(disk) = self.data.mounted() {
                 disk.observer.attach(process.killer());
+            }
+            if let Some(rootfs) = &mut self.rootfs {
+                rootfs.attach(process.killer());
             }
             self.process = Some(process);
             return Ok(Value::Null);
@@ -124,6 +128,21 @@ impl Instance {
             ProcessOrder::Pause => unless_ended(process.pause().await, process),
             _ => unless_ended(process.resume().await, process),
         }
+    }
+
+    /// Whether it shares a host name with other nodes, and has had no traffic.
+    pub(crate) fn is_idle_replica(&mut self) -> Result<bool> {
+        self.rootfs.as_mut().map_or(Ok(false), Rootfs::is_idle_replica)
+    }
+
+    /// Returns how to put `file` on its disk, if that is on a mount that several nodes write.
+    pub(crate) fn remedy_for(&self, file: &str) -> Option<String> {
+        self.rootfs.as_ref()?.remedy_for(file.as_ref())
+    }
+
+    /// Whether its stop signal is SIGKILL.
+    pub(crate) fn stops_by_kill(&self) -> bool {
+        self.stop_signal == Signal::SIGKILL
     }
 
     async fn power_off(&mut self) -> Result<ExitEvidence> {

@@ -172,6 +172,10 @@ impl Instance {
             };
             let variables = preloaded_environment(program.as_ref(), clock.path(), port, others)?;
             self.start.environment.extend(variables);
+            if let Some(rootfs) = &self.rootfs {
+                rootfs.share_file(clock.path())?;
+                rootfs.share_file(&clock.path().with_extension("so"))?;
+            }
             self.vdso = Some(VdsoClock::new(port));
         }
         if records_disk {

@@ -36,6 +36,7 @@ use super::power::Outage;
 use super::recording::Recorder;
 use super::{LossReport, Lost, Remains};
 use crate::isolation::sync_calls::{self, BlockedCall};
+use crate::isolation::users::emulation;
 use crate::process::spawner::Spawner;
 pub(super) use call::{Call, Counter, shape};
 pub(super) use names::{Change, Id, Place, apply};
@@ -98,7 +99,7 @@ impl MountedDisk {
         let file_calls = calls.as_ref().and_then(|it| it.attach(data).ok());
         let rules = [&GLOBAL_SYNCS[..], file_calls.as_deref().unwrap_or_default()].concat();
         let handler = call_handler(Arc::clone(&tree), calls.clone(), session.notifier());
-        let sees_syncs = spawner.run(move || sync_calls::intercept(&rules, handler)).is_ok();
+        let sees_syncs = spawner.run(move || emulation::intercept(&rules, handler)).is_ok();
         if !sees_syncs || file_calls.is_none() {
             tree.note_limit(limits::UNSEEN_CALLS);
         }

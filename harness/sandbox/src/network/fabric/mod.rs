@@ -348,7 +348,7 @@ fn pairs(places: &BTreeMap<String, Place>) -> Vec<Pair> {
 
 /// Runs `work` on a new thread that has moved into `network`. No long-lived thread may move: the
 /// tasks that a runtime's worker runs later would move with it.
-fn within_network<T: Send>(
+pub(crate) fn within_network<T: Send>(
     network: BorrowedFd<'_>,
     work: impl FnOnce() -> T + Send,
 ) -> std::io::Result<T> {

@@ -39,9 +39,9 @@ use super::set::Set;
 use super::{Netfilter, Pair, TABLE};
 
 /// `NFT_PAYLOAD_TRANSPORT_HEADER`, and the offsets of source and destination port in it.
-const TRANSPORT_HEADER: u32 = 2;
-const PORT_OFFSETS: [u32; 2] = [0, 2];
-const PROTOCOL_TCP: u8 = 6;
+pub(super) const TRANSPORT_HEADER: u32 = 2;
+pub(super) const PORT_OFFSETS: [u32; 2] = [0, 2];
+pub(super) const PROTOCOL_TCP: u8 = 6;
 const PROTOCOL_UDP: u8 = 17;
 const RENEW_EVERY: Duration = Duration::from_secs(1);
 
@@ -168,7 +168,7 @@ impl Firewall {
     }
 }
 
-fn pairs(peers: &[Ipv4Addr], to: Ipv4Addr) -> Vec<Pair> {
+pub(super) fn pairs(peers: &[Ipv4Addr], to: Ipv4Addr) -> Vec<Pair> {
     peers.iter().map(|&from| Pair { from, to }).collect()
 }
 

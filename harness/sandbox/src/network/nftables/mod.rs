@@ -3,6 +3,7 @@
 //! Source: linux/netfilter/nf_tables.h.
 
 pub(super) mod bridge;
+mod container;
 mod firewall;
 mod message;
 mod rule;
@@ -12,6 +13,8 @@ mod socket;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+pub(crate) use container::TrafficCounter;
+pub(super) use container::redirect_port;
 pub use firewall::Firewall;
 pub(super) use socket::Netfilter;
 

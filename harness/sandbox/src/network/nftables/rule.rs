@@ -14,8 +14,8 @@ pub(super) const CHAIN: &str = "cuts";
 pub(super) const ACCEPT: u32 = 1;
 pub(super) const DROP: u32 = 0;
 /// `NFT_PAYLOAD_NETWORK_HEADER`.
-const NETWORK_HEADER: u32 = 1;
-const ADDRESSES_OFFSET: u32 = 12;
+pub(super) const NETWORK_HEADER: u32 = 1;
+pub(super) const ADDRESSES_OFFSET: u32 = 12;
 
 /// Returns the message that creates the chain at `hook`. It accepts what no rule drops.
 pub(super) fn chain(name: &str, hook: InetHookNumber) -> NfTablesMessage {
@@ -48,12 +48,16 @@ pub(super) fn add(chain: &str, rule: Vec<Expressions>) -> NfTablesMessage {
 
 /// Drops packets whose pair is in all of these sets.
 pub(super) fn drop_pairs(sets: &[Set]) -> Vec<Expressions> {
+    [match_pairs(sets), vec![conclude(DROP)]].concat()
+}
+
+/// Goes on with the rule only if the packet's pair is in all of these sets.
+pub(super) fn match_pairs(sets: &[Set]) -> Vec<Expressions> {
     let look_up = |set: &Set| {
         Expressions::Lookup(vec![Lookup::Set(set.name()), Lookup::SourceRegister(Register::Reg1)])
     };
     let mut rule = vec![load_bytes(NETWORK_HEADER, ADDRESSES_OFFSET, 8)];
     rule.extend(sets.iter().map(look_up));
-    rule.push(conclude(DROP));
     rule
 }
 
