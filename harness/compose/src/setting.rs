@@ -123,3 +123,32 @@ impl Project {
         Some(text.trim_end_matches('\n').to_owned())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{Options, import};
+
+    #[test]
+    fn an_argument_has_the_value_that_the_server_gets() {
+        for (command, expected) in [
+            (json!(["--pass", "$KEY"]), "$KEY"),
+            (json!(["--pass=a b", "--passive"]), "a b"),
+            (json!(["sh", "-c", "serve \\\n --pass 'a b'\n# --pass old"]), "a b"),
+            (json!(["sh", "-c", "serve --pass \"${KEY:?}\""]), "from a variable"),
+            (json!(["sh", "-c", "serve --pass $(cat /key) --fast"]), "from a file"),
+        ] {
+            let db = json!({ "command": command, "environment": { "KEY": "from a variable" }, "configs": [{ "source": "key" }] });
+            let config = json!({ "services": { "db": db }, "configs": { "key": { "content": "from a file\n" } } });
+            let project = import::project(&config, &Options::default()).unwrap();
+            let setting = Setting {
+                service: "db".into(),
+                argument: Some("--pass".into()),
+                ..Setting::default()
+            };
+            assert_eq!(setting.resolve(&project).unwrap(), expected);
+        }
+    }
+}

@@ -8,6 +8,7 @@ mod custom;
 mod external;
 mod fake;
 mod generators;
+mod http_recovery;
 mod multiplexing;
 mod objects;
 mod registry;

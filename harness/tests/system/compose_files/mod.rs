@@ -1,6 +1,7 @@
 //! Tests Compose files as targets. `docker::probe` compares what containers see with Docker.
 
 mod antithesis;
+mod first_suite;
 mod life_cycle;
 mod plans;
 mod secrets;

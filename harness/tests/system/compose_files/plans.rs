@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::workspace::{Workspace, assert_has, project};
 
-fn saved(mut services: Value) -> Workspace {
+pub(super) fn saved(mut services: Value) -> Workspace {
     for service in services.as_object_mut().unwrap().values_mut() {
         service["networks"] = json!({ "default": null });
     }

@@ -9,6 +9,7 @@ mod data_directories;
 mod debugging;
 pub(crate) mod images;
 mod life_cycle;
+mod logins;
 mod logs;
 mod members;
 mod ready_made;
