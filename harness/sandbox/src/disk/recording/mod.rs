@@ -224,9 +224,24 @@ impl Recording {
             let size = operation.written().map(|it| {
                 ((it.end - it.start).div_ceil(SECTOR_BYTES).ilog2().div_ceil(3), it.start == 0)
             });
-            *first.entry(format!("{:?} {size:?}", operation.shape())).or_insert(index)
+            let is_overtaken = self.is_overtaken_sync(index);
+            *first
+                .entry(format!("{:?} {size:?} {is_overtaken}", operation.shape()))
+                .or_insert(index)
         };
         self.operations.iter().enumerate().map(class).collect()
+    }
+
+    /// Whether an operation is a sync during which its file was written. That may be rare, and breaks a wrong group commit.
+    fn is_overtaken_sync(&self, index: usize) -> bool {
+        let Effect::Sync { inode, end, .. } = self.operations[index].effect else { return false };
+        let writes = self.operations[self.restart_index()..index]
+            .iter()
+            .rev()
+            .filter(|it| it.written().is_some());
+        writes
+            .take_while(|it| it.number >= end)
+            .any(|it| matches!(it.effect, Effect::Write { file, .. } if file == inode))
     }
 
     /// Returns what a write has put into `part` of its file.

@@ -4,6 +4,7 @@ mod commands;
 mod coverage;
 mod known;
 mod servers;
+mod system_calls;
 
 use serde_json::Value;
 

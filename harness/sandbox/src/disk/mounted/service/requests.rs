@@ -226,12 +226,16 @@ impl Filesystem for Service {
         }
         let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
         let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
-        if is_synchronous
-            && !is_writeback
-            && written.is_ok()
-            && let Some(calls) = &self.calls
-        {
-            calls.note_synchronous_write(request.pid(), id.0, offset..offset + data.len() as u64);
+        match &self.calls {
+            Some(calls) if is_writeback => calls.note_writeback(id.0),
+            Some(calls) if is_synchronous && written.is_ok() => {
+                calls.note_synchronous_write(
+                    request.pid(),
+                    id.0,
+                    offset..offset + data.len() as u64,
+                );
+            }
+            _ => {}
         }
         answer!(reply, written, bytes => reply.written(bytes as u32));
     }

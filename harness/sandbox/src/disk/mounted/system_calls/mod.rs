@@ -58,6 +58,8 @@ struct State {
     expected: BTreeMap<u32, Vec<ExpectedSync>>,
     /// Files with a shared mapping. A read-only one counts, because mprotect(2) can make it writable.
     mapped: BTreeSet<Id>,
+    /// Files of which the kernel has sent a mapped page.
+    written_back: BTreeSet<Id>,
     /// Paths outside the disk that were opened for writing.
     outside: BTreeSet<PathBuf>,
 }
@@ -167,14 +169,20 @@ impl SystemCalls {
 
     fn begin_sync(&self, call: &BlockedCall, thread: &Thread, mut syncs: Vec<ExpectedSync>) {
         let Some(mount) = self.mount.get().filter(|_| !syncs.is_empty()) else { return };
+        let start = |inode| self.tree.sync_start(inode, call.number != libc::SYS_fsync).ok();
+        // Under load, other threads may already write during the writeback.
+        for sync in &mut syncs {
+            sync.scope.start = start(sync.inode);
+        }
         let mut files = self.mapped_files();
         // A sync must cover its own dirty pages, even if their mapping went unnoticed.
         files.extend(syncs.iter().map(|it| it.inode));
         let clean = mount.write_back(&self.tree, &files);
         for sync in &mut syncs {
-            if clean.contains(&sync.inode) || !self.tree.is_open(sync.inode) {
-                sync.scope.start =
-                    self.tree.sync_start(sync.inode, call.number != libc::SYS_fsync).ok();
+            if !clean.contains(&sync.inode) && self.tree.is_open(sync.inode) {
+                sync.scope.start = None;
+            } else if self.state().written_back.contains(&sync.inode) {
+                sync.scope.start = start(sync.inode);
             }
         }
         self.state().expected.insert(call.thread, syncs);
@@ -198,6 +206,10 @@ impl SystemCalls {
             self.tree.note_limit(limits::ASYNCHRONOUS_IO);
         }
         caller.make_current();
+    }
+
+    pub(super) fn note_writeback(&self, inode: Id) {
+        self.state().written_back.insert(inode);
     }
 
     /// Notes one request of a synchronous write. The kernel sends an fsync after the last.

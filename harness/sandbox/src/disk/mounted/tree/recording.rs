@@ -13,7 +13,7 @@ use rustix::fs::{SeekFrom, seek};
 use super::durability::SyncStart;
 use super::{Id, ROOT, State, Tree};
 use crate::disk::FileOperation;
-use crate::disk::faulty_file::{Changes, ZEROS};
+use crate::disk::faulty_file::ZEROS;
 use crate::disk::mounted::Call;
 use crate::disk::recording::{Attributes, Effect, Recorder};
 
