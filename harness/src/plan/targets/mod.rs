@@ -35,7 +35,6 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
 pub use capability::Capability;
-pub use group::NodeGroup;
 pub use group::{NodeGroup, NodeKind};
 pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
 pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
