@@ -1,13 +1,14 @@
 //! Replaces `libvoidstar.so` in containers, and detects SDKs whose events do not reach the harness.
 //!
 //! An SDK that finds this library ignores its environment variable, and the placeholder in instrumented images
-//! discards all events. An image without the library gets none: the Go and C++ SDKs abort if they cannot load it.
+//! discards all events. A container without the library gets it only if it was made for Antithesis, because the Go and
+//! C++ SDKs abort in programs that cannot load libraries.
 //!
 //! Source: the handlers of the SDKs for Python, Go, Rust, C++ and Java.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -26,6 +27,15 @@ const DIRECTORIES: [&str; 5] = ["/usr/lib", "/lib", "/usr/local/lib", "/usr/lib6
 /// Overwrites each copy of the library below `root`, where all files are the run's own. A mount would break
 /// entrypoints that move or link the file.
 pub(super) fn replace(root: &Path, search_path: &str) -> Result<()> {
+    let standard = resolve(root, PATH.as_ref())?;
+    if !REPLACEMENT.is_empty()
+        && !standard.exists()
+        && resolve(root, "/opt/antithesis".as_ref())?.is_dir()
+    {
+        crate::home::write_file(&standard, "")?;
+        fs::set_permissions(&standard, fs::Permissions::from_mode(0o755))?;
+        overwrite(&standard)?;
+    }
     for directory in DIRECTORIES.into_iter().chain(search_path.split(':')) {
         let path = resolve(root, &Path::new(directory).join("libvoidstar.so"))?;
         if is_foreign(&path) && !REPLACEMENT.is_empty() {
@@ -129,6 +139,17 @@ fn check_environment(process: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_library_is_added_only_to_containers_for_antithesis() {
+        for (directory, expected) in [("opt/other", false), ("opt/antithesis/catalog", true)] {
+            let root = tempfile::tempdir().unwrap();
+            fs::create_dir_all(root.path().join(directory)).unwrap();
+            replace(root.path(), "").unwrap();
+            let added = fs::read(root.path().join("usr/lib/libvoidstar.so"));
+            assert_eq!(added.is_ok_and(|it| it == REPLACEMENT), expected, "{directory}");
+        }
+    }
 
     #[test]
     fn the_library_is_replaced_behind_a_link_and_depends_on_no_libc() {

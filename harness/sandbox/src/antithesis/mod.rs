@@ -22,6 +22,7 @@ use anyhow::Result;
 use rustix::fs::{XattrFlags, setxattr};
 
 use crate::isolation::new_root::{Bind, NewRoot};
+use crate::process::{NodeProcess, proc_stat};
 
 /// The path of the shared directory in a container.
 pub const MOUNT_POINT: &str = "/.antithesis";
@@ -47,6 +48,14 @@ pub fn shared_directory(home: &Path) -> PathBuf {
 /// Returns the file that exists while the container of the node at `home` is paused.
 pub fn pause_flag(home: &Path) -> PathBuf {
     shared_directory(home).join(".paused")
+}
+
+/// Whether the only process of a container merely keeps it running for test commands.
+pub fn is_idle(container: &NodeProcess) -> bool {
+    let processes = container.processes().unwrap_or_default();
+    let [pid] = processes[..] else { return false };
+    let name = proc_stat::directory_of(pid).and_then(|it| fs::read_to_string(it.join("comm")));
+    name.is_ok_and(|it| it == "sleep\n" || it == "tail\n")
 }
 
 /// Creates the shared directory, and returns its mount.

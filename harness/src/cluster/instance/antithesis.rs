@@ -37,11 +37,7 @@ impl Instance {
 
     /// Whether its only process merely keeps the container running.
     pub(crate) fn is_idle(&self) -> bool {
-        let processes =
-            self.process.as_ref().and_then(|it| it.processes().ok()).unwrap_or_default();
-        let [pid] = processes[..] else { return false };
-        fs::read_to_string(format!("/proc/{pid}/comm"))
-            .is_ok_and(|it| it == "sleep\n" || it == "tail\n")
+        self.process.as_ref().is_some_and(sandbox::antithesis::is_idle)
     }
 
     /// Whether a process has reported `setup_complete`.
