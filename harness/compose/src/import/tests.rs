@@ -45,3 +45,16 @@ fn a_limit_is_ignored_with_a_warning() {
     let db = json!({ "image": "db", "mem_limit": "1024", "privileged": false, "x-owner": "ops" });
     assert_eq!(import(&json!({ "db": db })).unwrap().ignored, ["`mem_limit` of db"]);
 }
+
+#[test]
+fn an_external_volume_and_the_host_gateway_keep_their_service() {
+    let volumes = json!([{ "type": "volume", "source": "data", "target": "/data" }]);
+    let db = json!({ "image": "db", "volumes": volumes, "extra_hosts": ["host=host-gateway"] });
+    let config = json!({ "services": { "db": db }, "volumes": { "data": { "external": true } } });
+    let project = project(&config, &Options::default()).unwrap();
+    assert_eq!(project.containers[0].extra_hosts, ["10.66.0.254 host"]);
+    assert_eq!(
+        project.ignored,
+        ["`extra_hosts: host-gateway` of db", "the content of the external volume data"]
+    );
+}

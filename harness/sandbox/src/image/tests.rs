@@ -174,3 +174,26 @@ fn the_first_native_variant_in_the_index_is_used() {
     write("manifest.json", json!([{ "Config": "blobs/sha256/0", "Layers": [] }]));
     assert!(open(&cache, image.path()).unwrap().join("native").exists());
 }
+
+#[test]
+fn a_cache_without_owners_gains_them_and_keeps_its_files() {
+    let cache = tempdir().unwrap();
+    let image = layout(&[&["program"]], |_| {});
+    let root = open(&cache, image.path()).unwrap();
+    fs::write(root.join("marker"), "").unwrap();
+    fs::remove_file(root.with_file_name(owners::FILE)).unwrap();
+    assert!(open(&cache, image.path()).unwrap().join("marker").exists());
+    assert!(fs::read_to_string(root.with_file_name(owners::FILE)).unwrap().contains("program"));
+}
+
+#[test]
+fn owners_are_not_restored_through_a_link() {
+    let cache = tempdir().unwrap();
+    let outside = cache.path().join("file");
+    fs::write(&outside, "").unwrap();
+    let image = layout(&[&["a/file"], &["a -> ../..", "b"], &[".wh.b"]], |_| {});
+    let root = open(&cache, image.path()).unwrap();
+    // An ordinary user cannot give the link itself to root.
+    let _ = owners::Owners::read(root.parent().unwrap()).unwrap().restore(&root);
+    assert_eq!(outside.metadata().unwrap().mode() & 0o4000, 0);
+}

@@ -86,15 +86,29 @@ fn a_service_that_just_ends_is_no_violation_and_a_failed_job_stops_the_run() {
 
 #[test]
 #[ignore = "slow tier"]
-fn an_entrypoint_that_drops_root_starts_as_its_final_user() {
+fn containers_start_and_stop_in_the_forms_that_docker_accepts() {
     let project = project(
         "
-  db: { <<: *shell, entrypoint: /entry, volumes: [./entry:/entry:ro] }
-  root: { <<: *shell, command: ['chown db /etc >/dev/null; id -u; exec sleep 600'] }",
+  db: { <<: *shell, entrypoint: [''], command: [sleep, '600'], stop_signal: SIGKILL }
+  root: { <<: *shell, command: ['chown db /etc >/dev/null; id -u; exec sleep 600'] }
+  hooked: { <<: *shell, user: db, post_start: [{ user: root, command: [sh, -c, '[ $$(id -u) = 0 ]'] }] }",
     );
-    project.0.script("entry", "[ $(id -u) != 0 ] || exec gosu db $0\nid -u; exec sleep 600");
+    project.edit_suite(
+        "kill: { nodes: db, at: 0s, lasting: 300ms }",
+        "restart: { nodes: db, at: 0s }",
+    );
     project.run(0);
-    assert_eq!([project.log("db"), project.log("root")], ["999\n999\n", "0\n"]);
+    assert_eq!(project.log("root"), "0\n");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_disk_fault_that_misses_a_nested_mount_names_the_outer_one() {
+    let project = project("
+  db: { <<: *shell, volumes: [./app/data:/data], command: ['cat /data/table || :; while echo 1 >>/data/table; do sleep 0.1; done'] }
+  app: { <<: *shell, volumes: [./app:/src] }");
+    project.edit_suite("kill", "wipe");
+    assert_has(&project.run(2), "inside the outer mount /src of app");
 }
 
 #[test]

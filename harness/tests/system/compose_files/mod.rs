@@ -3,9 +3,11 @@
 mod antithesis;
 mod first_suite;
 mod life_cycle;
+mod names;
 mod plans;
 mod secrets;
 mod servers;
+mod user_ids;
 mod workloads;
 
 use std::os::unix::process::CommandExt;
@@ -48,10 +50,15 @@ struct Project(Workspace);
 
 impl Project {
     fn new() -> Project {
+        Project::with_image(ASSEMBLE)
+    }
+
+    /// `script` writes `shell.tar`.
+    fn with_image(script: &str) -> Project {
         require::target(&["bash", "perl"]);
         require::compose();
         let here = Workspace::empty();
-        expect(here.program("sh").args(["-ec", ASSEMBLE]), 0);
+        expect(here.program("sh").args(["-ec", script]), 0);
         users::install(SCHISM.as_ref(), &here.path("schism"));
         here.write("suite.yaml", SUITE);
         here.script("tools/report", r#"echo "$1" >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#);

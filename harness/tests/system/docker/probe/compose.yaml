@@ -37,11 +37,34 @@ services:
     <<: *probe
     hostname: client
     user: app:staff
-    entrypoint: [sh, /probe.sh, sh, -c, "getent ahostsv4 worker | grep -c STREAM; cat /seen/*"]
-    depends_on: { worker: { condition: service_healthy } }
+    command: [sh, /lookups.sh]
+    # Docker would forward unknown names to the machine's servers.
+    dns: [127.0.0.1]
+    depends_on:
+      worker: { condition: service_healthy }
+      users: { condition: service_completed_successfully }
+      hidden: { condition: service_started }
+  users:
+    <<: *probe
+    user: root
+    group_add: [staff, 4444]
+    entrypoint: [sh, /users.sh]
+    volumes: [seen:/seen, /owned, /empty, ./files:/mnt/files:ro]
+  hidden: { <<: *probe, entrypoint: [sleep, "600"], networks: [back] }
+  always: &killed
+    <<: *probe
+    hostname: always
+    restart: always
+    # PID 1 could not be killed from inside.
+    init: true
+    entrypoint: [sh, /restarts.sh]
+    tmpfs: ["/scratch:mode=1777"]
+  on-failure: { <<: *killed, hostname: on-failure, restart: "on-failure:2" }
+  unless-stopped: { <<: *killed, hostname: unless-stopped, restart: unless-stopped, networks: { default: {}, back: { aliases: [back-alias] } } }
 
 networks:
-  default: { ipam: { config: [{ subnet: 10.213.7.0/24 }] } }
+  default: { ipam: { config: [{ subnet: 10.213.7.0/24, ip_range: 10.213.7.128/25 }] } }
+  back: {}
 volumes: { seen: {}, data: {}, blank: {} }
 secrets: { key: { file: files/key } }
 configs: { settings: { content: "cost = $$1\n" } }

@@ -7,8 +7,9 @@ use crate::require;
 use crate::workspace::{Workspace, assert_has, expect};
 
 const IMAGE: &str = r#"
-RUN useradd -m -u 1234 app && mkdir -m 777 /seen /data /data/seeded
-COPY probe.sh /
+RUN useradd -m -G audio -u 1234 app && mkdir -m 777 /seen /data /data/seeded \
+    && install -d -o app -g staff -m 2750 /owned /owned/seeded && install -m 4755 /usr/bin/id /usr/bin/id-of-root
+COPY *.sh /
 USER app
 WORKDIR /var
 ENTRYPOINT ["sh", "/probe.sh"]
@@ -47,6 +48,7 @@ impl Drop for Probe {
 #[test]
 #[ignore = "slow tier"]
 fn containers_see_the_same_names_users_mounts_variables_and_order_as_under_docker() {
+    require::root();
     require::namespaces();
     require::compose();
     let dockerfile =
@@ -56,6 +58,9 @@ fn containers_see_the_same_names_users_mounts_variables_and_order_as_under_docke
         ("Dockerfile", &*dockerfile),
         ("compose.yaml", include_str!("compose.yaml")),
         ("probe.sh", include_str!("probe.sh")),
+        ("lookups.sh", include_str!("lookups.sh")),
+        ("restarts.sh", include_str!("restarts.sh")),
+        ("users.sh", include_str!("users.sh")),
         ("files/key", "open sesame\n"),
         ("suite.yaml", SUITE),
     ] {
@@ -65,6 +70,9 @@ fn containers_see_the_same_names_users_mounts_variables_and_order_as_under_docke
     expect(&mut probe.shell("chmod -R a+rX .; docker build -t $IMAGE --build-arg IMAGE .; $compose up -d; docker wait $IMAGE-client-1"), 0);
     let under_docker = expect(&mut probe.shell("docker logs $IMAGE-client-1"), 0).out;
     assert_has(&under_docker, "init\nprimary\nworker\nworker\nclient\n");
+    for line in ["come first: 2", "init has 0", "always: start 3, 1 in tmpfs", "uid=1234(app)"] {
+        assert_has(&under_docker, line);
+    }
     probe.0.write("docker.log", &under_docker);
     expect(
         &mut probe.shell(
