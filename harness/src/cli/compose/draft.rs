@@ -80,6 +80,7 @@ workloads:
     rate: {}
     arrivals: closed-loop
     timeout: 10s
+must-recover: true
 phases: {{ warm-up: 2s, faults: {}s, recovery: 2s, quiesce: 60s }}
 faults: # each waits until the application has recovered from the previous one",
         flow(&json!(paths)),
