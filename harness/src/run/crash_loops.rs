@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::GLANCE;
 use super::supervisor::Supervisor;
-use crate::cluster::Crash;
+use crate::cluster::{Crash, catch_up};
 
 /// Allows for uptimes that vary, together with a factor of 1.5.
 const UPTIME_MARGIN: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ impl StabilityWatch {
     }
 
     /// Returns whether the wait is over. A node that still exits after `phases.quiesce` is recorded as crashed.
-    pub(super) fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
+    pub(super) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
         if supervisor.nemesis.has_seen_crash() || !suite.expects_recovery() {
@@ -35,26 +35,56 @@ impl StabilityWatch {
         }
         let mut is_over = true;
         for name in supervisor.cluster.nodes().keys().cloned().collect::<Vec<_>>() {
-            if supervisor.cluster.is_running_or_restarting(&name) {
-                is_over &= self.is_decided(supervisor, name)?;
+            if !supervisor.cluster.is_running_or_restarting(&name) {
+                continue;
             }
+            if let Some(crash) = self.crash_loop(supervisor, &name) {
+                return self.record(supervisor, &crash).await.map(|()| true);
+            }
+            is_over &= self.is_stable(supervisor, &name);
         }
         Ok(is_over)
     }
 
-    fn is_decided(&mut self, supervisor: &mut Supervisor<'_>, name: String) -> Result<bool> {
-        let run = supervisor.run;
-        let node = &supervisor.cluster.nodes()[&name];
-        let exits = &node.supervision.tolerated;
-        let Some(last) = exits.last().filter(|_| !node.supervision.has_completed) else {
-            return Ok(true);
-        };
+    fn count_exits(&self, supervisor: &Supervisor<'_>, name: &str) -> usize {
+        let exits = &supervisor.cluster.nodes()[name].supervision.tolerated;
+        exits.iter().filter(|it| it.time > self.start).count()
+    }
+
+    fn crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
+        let last = supervisor.cluster.nodes()[name].supervision.tolerated.last()?;
+        let is_late = last.time > self.start + supervisor.run.plan.suite.phases.quiesce;
         // One exit may be the late effect of a fault, such as a stale connection.
-        let count = exits.iter().filter(|it| it.time > self.start).count();
-        if count > 1 && last.time > self.start + run.plan.suite.phases.quiesce {
-            let status = format!("{} in a crash loop ({count} exits without a fault)", last.status);
-            let crash = Crash { node: name, status, end_of_log: last.end_of_log.clone() };
-            return supervisor.nemesis.crashed(&crash).map(|()| true);
+        (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
+            node: name.to_owned(),
+            status: format!("{} in a crash loop, while no fault was active", last.status),
+            end_of_log: last.end_of_log.clone(),
+        })
+    }
+
+    /// Records a crash loop as a violation, unless a peer that is still down may be its cause.
+    async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
+        let mut peers = supervisor.cluster.probes();
+        peers.retain(|name, _| {
+            let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();
+            self.count_exits(supervisor, name) == 0
+                && !dependencies.is_some_and(|it| it.contains_key(&crash.node))
+        });
+        match catch_up::lag(&catch_up::ask(&peers).await) {
+            None => supervisor.nemesis.crashed(crash),
+            Some(why) => supervisor
+                .run
+                .recorder
+                .lacks_evidence(&format!("{} keeps exiting, perhaps because {why}", crash.node)),
+        }
+    }
+
+    fn is_stable(&mut self, supervisor: &Supervisor<'_>, name: &str) -> bool {
+        let run = supervisor.run;
+        let node = &supervisor.cluster.nodes()[name];
+        let exits = &node.supervision.tolerated;
+        if exits.is_empty() || node.supervision.has_completed {
+            return true;
         }
         let mut longest = exits.iter().map(|it| it.uptime).max().unwrap_or_default();
         if run.session.is_some() {
@@ -67,14 +97,14 @@ impl StabilityWatch {
             run.progress
                 .note(&format!("{name} was restarted, and must now stay up for {required:.0?}"));
         }
-        Ok(is_stable)
+        is_stable
     }
 }
 
 /// Waits until each restarted node stays up or is in a crash loop, and lists the tolerated exits.
 pub(super) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let mut watch = StabilityWatch::start();
-    while !watch.is_over(supervisor)? {
+    while !watch.is_over(supervisor).await? {
         sleep(GLANCE).await;
         supervisor.supervise().await?;
     }

@@ -143,7 +143,7 @@ impl<'r> Work<'_, 'r> {
         }
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
         let mut watch = StabilityWatch::start();
-        while !watch.is_over(self.supervisor)? {
+        while !watch.is_over(self.supervisor).await? {
             if self.run.recorder.tally().invoked >= operations_max {
                 return self.run.recorder.not_checked(
                     "whether restarted nodes stay up under load: give the clients a `rate`",

@@ -43,16 +43,19 @@ pub enum RestartPolicy {
 #[serde(untagged, expecting = "expected true, false, or a list of exit codes")]
 #[non_exhaustive]
 pub enum MayExit {
-    /// With any exit code, or with none.
+    /// With any exit code but those by which a shell reports a crash, or with none.
     Any(bool),
     /// With these exit codes.
     Codes(Vec<u8>),
 }
 
+/// How a shell reports that its child has died of SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
+const CRASH_CODES: [i32; 5] = [132, 134, 135, 136, 139];
+
 impl MayExit {
     pub(crate) fn allows(&self, code: i32) -> bool {
         match self {
-            MayExit::Any(is_allowed) => *is_allowed,
+            MayExit::Any(is_allowed) => *is_allowed && !CRASH_CODES.contains(&code),
             MayExit::Codes(codes) => codes.iter().any(|it| i32::from(*it) == code),
         }
     }

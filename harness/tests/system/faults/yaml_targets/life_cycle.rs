@@ -71,13 +71,15 @@ fn a_kill_between_two_restarts_holds_the_node_and_then_releases_it() {
 #[test]
 #[ignore = "slow tier"]
 fn a_policy_applies_during_final_commands_and_excuses_only_the_listed_codes() {
-    for (exit, verdict) in [(3, 0), (4, 1)] {
+    for (may_exit, exit, verdict) in [("[3]", 3, 0), ("[3]", 4, 1), ("true", 139, 1)] {
         let script = format!(
             ": >up; if test -e stop; then : >back; exec sleep 600; fi; {}; exit {exit}",
             await_file("stop")
         );
         let eventually = format!(": >stop; {}", await_file("back"));
-        let here = run_with_commands(&restarting(&script, ""), &eventually, verdict);
+        let mut suite = restarting(&script, "");
+        suite["cluster"]["target"]["may-exit"] = yaml(may_exit);
+        let here = run_with_commands(&suite, &eventually, verdict);
         assert!(here.path("back").exists());
     }
 }
@@ -129,6 +131,21 @@ fn a_node_has_not_recovered_until_its_after_start_succeeds() {
     suite["cluster"]["target"]["after-start"] = shell("mkdir once");
     suite["phases"]["quiesce"] = json!("500ms");
     assert_has(&history(&run_with_commands(&suite, "true", 2)), "`after-start` has not succeeded");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_node_that_exits_while_its_peer_stays_down_is_not_blamed() {
+    let script =
+        format!("[ {{{{node}}}} = n1 ] && exec sleep 600; {}; exit 3", await_file("request"));
+    let mut suite = restarting(&script, "");
+    suite["cluster"]["nodes"] = json!(2);
+    suite["cluster"]["target"]["ready"]["command"] = json!(["test", "!", "-e", "request"]);
+    suite["phases"] = yaml("{ warm-up: 100ms, faults: 300ms, recovery: 0s, quiesce: 500ms }");
+    assert_has(
+        &history(&run_with_commands(&suite, "true", 2)),
+        "n2 keeps exiting, perhaps because n1",
+    );
 }
 
 #[test]
