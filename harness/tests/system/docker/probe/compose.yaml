@@ -58,7 +58,7 @@ services:
     # PID 1 could not be killed from inside.
     init: true
     entrypoint: [sh, /restarts.sh]
-    tmpfs: ["/scratch:mode=1777"]
+    tmpfs: [/var/tmp]
   on-failure: { <<: *killed, hostname: on-failure, restart: "on-failure:2" }
   unless-stopped: { <<: *killed, hostname: unless-stopped, restart: unless-stopped, networks: { default: {}, back: { aliases: [back-alias] } } }
 
