@@ -136,6 +136,7 @@ impl Survey {
                 Subject::OwnTests | Subject::UnknownServers { .. } => false,
             };
             it.container.kind.is_node()
+                && !it.has_data_on_tmpfs()
                 && (it.has_restart_policy()
                     || it.has_volume()
                     || image_counts && it.has_image_volume())

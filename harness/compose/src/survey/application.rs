@@ -64,7 +64,8 @@ fn may_be_front(service: &Service<'_>, nodes: &[&Service<'_>]) -> bool {
     let Some(port) = http_port(service).filter(|_| Product::of(service).is_none()) else {
         return false;
     };
-    if service.is_called("mailhog mailpit maildev mailcatcher sentinel kafka") && !service.is_built
+    if service.is_called("mailhog mailpit maildev mailcatcher sentinel kafka redpanda logstash")
+        && !service.is_built
     {
         return false;
     }

@@ -110,7 +110,9 @@ impl Database {
 }
 
 fn is_router(service: &Service<'_>) -> bool {
-    service.runs("mongos") || service.is_configured(&["sharding mode mongos"])
+    service.runs("mongos")
+        || service.is_called("mongos router")
+        || service.is_configured(&["sharding mode mongos"])
 }
 
 /// Whether the servers of `product` are independent, unless they are told to follow a primary or to form a cluster.

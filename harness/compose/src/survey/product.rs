@@ -4,9 +4,9 @@
 
 use super::service::{Service, has_word};
 
-/// Words that turn the name of a server into that of a tool for it.
+/// Words that turn the name of a server into that of a tool or an application.
 const TOOL_WORDS: &str = "admin backup browser cli commander dashboard exporter express gui insight manager mc \
-    operator rest sentinel ui workbench";
+    operator rest sentinel ui workbench api app consumer demo worker";
 /// A service that runs one of these, and no server, only uses a server's image.
 const CLIENT_PROGRAMS: &str = "redis-cli valkey-cli psql mongo mongosh etcdctl";
 
@@ -199,7 +199,7 @@ impl Product {
             return false;
         }
         if service.is_built {
-            return service.ports.contains(&self.port) && self.has_own_port();
+            return service.ports.first() == Some(&self.port) && self.has_own_port();
         }
         let name = service.image_name();
         // `flask-redis-demo` on port 5000 is an application.

@@ -167,20 +167,25 @@ impl<'a> Service<'a> {
     pub(super) fn has_volume(&self) -> bool {
         self.container.mounts.iter().filter(|it| !it.read_only).any(|mount| {
             let path = mount.target.to_string_lossy();
-            let is_for_data = has_word(&path, DATA_WORDS)
-                || path.starts_with("/var/lib/")
-                || path.starts_with("/bitnami");
             directory_entries(self.project, mount).is_some_and(|it| {
-                is_for_data || it.is_empty() && !has_word(&path, "log logs modules antithesis")
+                is_data_path(&path)
+                    || it.is_empty() && !has_word(&path, "log logs modules antithesis")
             })
         })
     }
 
+    pub(super) fn has_data_on_tmpfs(&self) -> bool {
+        self.container.tmpfs.iter().any(|it| is_data_path(it))
+    }
+
     /// Whether its image is present, and has a `VOLUME`.
     pub(super) fn has_image_volume(&self) -> bool {
-        self.container.tmpfs.is_empty()
-            && Image::open(&self.container.image).is_ok_and(|it| it.has_volumes())
+        Image::open(&self.container.image).is_ok_and(|it| it.has_volumes())
     }
+}
+
+fn is_data_path(path: &str) -> bool {
+    has_word(path, DATA_WORDS) || path.starts_with("/var/lib/") || path.starts_with("/bitnami")
 }
 
 /// Returns the visible names with which a mounted directory starts. `None`: it is a file.

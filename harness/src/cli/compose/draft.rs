@@ -51,7 +51,7 @@ pub(in crate::cli) fn draft(
     if !spared.is_empty() {
         writeln!(
             text,
-            "  # Not killed, for lack of a volume for data or a restart policy: {spared}"
+            "  # Not killed, because nothing in the file keeps their data over a restart: {spared}"
         )?;
     }
     Ok(text)

@@ -12,7 +12,7 @@ an application with a cache:
   lacks: ["kill: { nodes: [redis]", "client:"]
 a built image with the name of a database:
   services:
-    api: { image: shop-mysql, ports: [target: 8000] }
+    api: { image: shop-mysql, ports: [target: 8000], restart: always, tmpfs: [/data] }
     web: { image: shop-mysql, build: {}, ports: [target: 4567], depends_on: { api: *up } }
   has: ["servers: [web]", "port: 4567"]
   lacks: ["3306", "kill:"]
