@@ -44,17 +44,15 @@ impl ContainerWorkloads {
         directory: &RunDirectory,
         cluster: &mut Cluster,
     ) -> Result<ContainerWorkloads> {
-        let mut found = ContainerWorkloads {
-            gaps: lost_assertions(plan, cluster),
-            ..ContainerWorkloads::default()
-        };
+        let mut found =
+            ContainerWorkloads { gaps: lost_assertions(cluster), ..ContainerWorkloads::default() };
         let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
         if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
             found.gaps.extend(
                 library::find_loss_on_machine().map(|it| describe_loss("test commands", &it)),
             );
         }
-        let (candidates, mut manifest) = inspect_containers(plan, cluster)?;
+        let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
         for load in &mut plan.suite.workloads {
             if let WorkloadSpec::TestTemplate(options) = &mut load.workload
@@ -122,7 +120,7 @@ impl ContainerWorkloads {
 
     /// Records skipped commands and lost assertions, which prevent a valid verdict.
     pub(super) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
-        let lost = lost_assertions(supervisor.run.plan, &mut supervisor.cluster);
+        let lost = lost_assertions(&mut supervisor.cluster);
         self.gaps.union(&lost).try_for_each(|it| supervisor.run.recorder.lacks_evidence(it))
     }
 
@@ -171,24 +169,23 @@ impl ContainerWorkloads {
 }
 
 /// Returns the nodes that run in images, and a manifest without commands.
-fn inspect_containers(plan: &Plan, cluster: &mut Cluster) -> Result<(Vec<Candidate>, Manifest)> {
-    let workloads = plan.suite.cluster.database().workload_nodes();
-    let faulted = plan.suite.node_names();
+fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<Candidate>, Manifest)> {
     let mut candidates = Vec::new();
     let mut manifest = Manifest::default();
-    for name in all_nodes(plan) {
+    for name in all_nodes(cluster) {
         if !cluster.local_instance(&name).is_ok_and(|it| it.has_image()) {
             continue;
         }
-        let home = std::path::absolute(&cluster.node(&name)?.directory)?;
-        let is_workload = workloads.contains(&name);
+        let node = cluster.node(&name)?;
+        let home = std::path::absolute(&node.directory)?;
+        let is_workload = node.launch.is_workload;
         let container = Container {
             exec: home.join(EXEC_SCRIPT),
             pid_file: home.join(PID_FILE),
             pause_flag: pause_flag(&home),
             shared: shared_directory(&home),
             mount_point: MOUNT_POINT.into(),
-            must_keep_running: is_workload && !faulted.contains(&name),
+            must_keep_running: is_workload && !node.receives_faults(),
         };
         manifest.containers.insert(name.clone(), container);
         // The commands of a workload that has exited give an error.
@@ -198,17 +195,18 @@ fn inspect_containers(plan: &Plan, cluster: &mut Cluster) -> Result<(Vec<Candida
     Ok((candidates, manifest))
 }
 
-fn lost_assertions(plan: &Plan, cluster: &mut Cluster) -> BTreeSet<String> {
+fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<String> {
+    let names = all_nodes(cluster);
     let loss = |name: String| {
         Some(describe_loss(&name, &cluster.local_instance(&name).ok()?.find_assertion_loss()?))
     };
-    all_nodes(plan).into_iter().filter_map(loss).collect()
+    names.into_iter().filter_map(loss).collect()
 }
 
 fn describe_loss(source: &str, reason: &str) -> String {
     format!("Antithesis assertions of {source} may be lost: {reason}")
 }
 
-fn all_nodes(plan: &Plan) -> Vec<String> {
-    [plan.suite.node_names(), plan.suite.support_names()].concat()
+fn all_nodes(cluster: &Cluster) -> Vec<String> {
+    cluster.nodes().keys().cloned().collect()
 }

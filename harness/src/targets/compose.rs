@@ -237,10 +237,6 @@ impl Target for ComposeTarget {
         Box::pin(async move { self.ready(node, timeout).await.map(|()| ReplicaState::default()) })
     }
 
-    fn workload_nodes(&self) -> Vec<String> {
-        self.project.workloads()
-    }
-
     fn uses_program(&self) -> bool {
         false
     }

@@ -128,12 +128,6 @@ pub trait Target: Send + Sync {
         None
     }
 
-    /// Returns the nodes that exist to test the others. Without drivers, their own commands are the workload.
-    #[doc(hidden)]
-    fn workload_nodes(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
     /// replaces the first word of the command, unless [`Launch::program`] is set.
     fn uses_program(&self) -> bool {
