@@ -67,6 +67,19 @@ impl LoginDriver {
         tokio::time::timeout(timeout, request).await?
     }
 
+    /// Returns a server's standing for a failover, which must also compare Redis replicas that have lost their primary.
+    pub async fn candidate_standing(
+        &self,
+        server: SocketAddr,
+        timeout: Duration,
+    ) -> io::Result<Option<Standing>> {
+        if !matches!(self.protocol, Speaks::Redis | Speaks::RedisWait) {
+            return self.standing(server, timeout).await;
+        }
+        let request = redis::replication_info(server, &self.login, timeout);
+        redis::parse_standing(&tokio::time::timeout(timeout, request).await??).map(Some)
+    }
+
     /// Logs in for [`Speaks::replica_standing`].
     pub async fn replica_standing(
         &self,

@@ -232,12 +232,23 @@ pub(super) async fn standing(
     login: &Login,
     timeout: Duration,
 ) -> std::io::Result<Standing> {
-    let mut connection = open(server, login, timeout).await?;
-    let text = ask(&mut connection, &["INFO", "replication"]).await?;
-    let field = |name: &str| field(&text, name);
-    if field("master_link_status").is_some_and(|status| status != "up") {
+    let text = replication_info(server, login, timeout).await?;
+    if field(&text, "master_link_status").is_some_and(|status| status != "up") {
         return Err(std::io::Error::other("it has no connection to its primary"));
     }
+    parse_standing(&text)
+}
+
+pub(super) async fn replication_info(
+    server: SocketAddr,
+    login: &Login,
+    timeout: Duration,
+) -> std::io::Result<String> {
+    ask(&mut open(server, login, timeout).await?, &["INFO", "replication"]).await
+}
+
+pub(super) fn parse_standing(text: &str) -> std::io::Result<Standing> {
+    let field = |name: &str| field(text, name);
     let offset = field("master_repl_offset").and_then(|offset| offset.parse().ok());
     let offset = offset.ok_or_else(|| std::io::Error::other("INFO names no master_repl_offset"))?;
     Ok(Standing::at(field("role") == Some("master"), offset))

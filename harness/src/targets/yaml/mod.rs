@@ -329,11 +329,14 @@ impl Target for Definition {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
-            let standing = if node.group().serves_clients {
-                self.logged_in().standing(node.address, timeout).await?.unwrap_or_default()
+            let standing = if !node.group().serves_clients {
+                None
+            } else if self.description.promote.is_empty() {
+                self.logged_in().standing(node.address, timeout).await?
             } else {
-                Standing::default()
+                self.logged_in().candidate_standing(node.address, timeout).await?
             };
+            let standing = standing.unwrap_or_default();
             let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
             let timeout = timeout.max(node.timeouts.command());
             let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;

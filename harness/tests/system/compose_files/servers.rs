@@ -31,15 +31,23 @@ cluster:
     port: 6379
     promote: ["{{exec}}", redis-cli, replicaof, "no", one]
 workloads: [{ workload: { set: { checkers: [lost-writes] } }, clients: 2, rate: 20, timeout: 2s }]
-phases: { warm-up: 500ms, faults: 6s, recovery: 500ms, quiesce: 1m }
-faults: [{ kill: { nodes: primary, at: 0s, lasting: 6s } }]"#;
+"#;
     let project = project(&["redis-server", "redis-cli"], services, suite);
     project.0.script(
         "entry",
         r#"leader=$(cat "$SCHISM_HOME/leader" || echo $1)
 exec redis-server --protected-mode no --repl-diskless-sync-delay 0 ${leader:+--replicaof $leader 6379}"#,
     );
-    project.run(0);
+    project.0.script(
+        "steps",
+        "schism ctl kill primary && schism ctl await new-leader && schism ctl heal",
+    );
+    expect(
+        project
+            .command("up suite.yaml -- ./steps")
+            .env("SCHISM_SOCKETS", project.0.path("sockets")),
+        0,
+    );
     assert_has(
         &project.0.read("runs/test/latest/history.jsonl"),
         r#""from":"primary","to":"copy-"#,
@@ -106,7 +114,8 @@ phases: { warm-up: 100ms, faults: 1s, recovery: 0s, quiesce: 30s }";
         let config =
             format!("protected-mode no\ndir /data\nsave ''\nappendonly yes\nappendfsync {fsync}\n");
         here.write("redis.conf", &config);
-        let mut command = here.command("crash-points suite.yaml --depth 1 --window 200ms --seed 1");
+        let mut command =
+            here.command("crash-points suite.yaml --depth 1 --window 200ms --no-call-stacks");
         let output = expect(command.env("XDG_CACHE_HOME", here.path("cache")), verdict).both();
         assert!(!output.contains("live run"), "{output}");
     }
