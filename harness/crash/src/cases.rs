@@ -38,7 +38,7 @@ impl Report {
         Some(Run {
             case: Some(cause.heading()),
             message: cause.symptom.clone(),
-            details: cause.text(self, Style::PLAIN),
+            details: cause.text(Style::PLAIN),
             directory: Some(cause.directory.clone()),
             ..Run::new(&self.suite, 0, verdict.into(), &cause.repeat)
         })

@@ -109,9 +109,10 @@ impl Plan {
 
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
-        // The plan states the default, because plans of earlier releases lack the key and settle nothing.
+        // The plan states the defaults, because plans of earlier releases lack these keys and had others.
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
+            suite.cluster.disk_model = Some(suite.cluster.resolved_disk_model());
         }
         let clients = clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));

@@ -9,7 +9,6 @@ use results::{Style, write_report};
 use sandbox::disk::recording::CallStack;
 use serde::Serialize;
 
-use super::Report;
 use crate::Symptom;
 
 const OTHER_SYMPTOMS_MAX: usize = 3;
@@ -30,7 +29,12 @@ pub(crate) struct Cause {
     #[serde(skip)]
     pub(crate) suggestion: CauseSuggestion,
     pub(crate) before_first_acknowledgement: bool,
+    /// With some mount options.
     pub(crate) possible_on_ext4: bool,
+    /// Those that can leave the described state with their default options.
+    pub(crate) file_systems: &'static [&'static str],
+    /// A sentence on these file systems, and on the mount options that matter.
+    pub(crate) model: &'static str,
     pub(crate) states: usize,
     /// The crash that came before this one.
     pub(crate) first_crash: Option<String>,
@@ -152,11 +156,8 @@ impl Cause {
         }
     }
 
-    pub(crate) fn write_text(&self, report: &Report) -> Result<()> {
-        Ok(write_report(
-            &self.directory.join("cause.txt"),
-            self.text(report, Style::PLAIN).as_bytes(),
-        )?)
+    pub(crate) fn write_text(&self) -> Result<()> {
+        Ok(write_report(&self.directory.join("cause.txt"), self.text(Style::PLAIN).as_bytes())?)
     }
 
     pub(crate) fn heading(&self) -> String {
@@ -181,7 +182,7 @@ impl Cause {
             .fold(one_line(title, 300), |text, (_, remark)| text + remark)
     }
 
-    pub(super) fn facts(&self, report: &Report) -> Vec<(&'static str, String)> {
+    pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
         let mut facts =
             Vec::from_iter(self.first_crash.clone().map(|it| ("First", format!("a crash {it}"))));
         facts.push(("Crash", self.crash.clone()));
@@ -196,16 +197,15 @@ impl Cause {
         facts.push(("Result", self.symptom.clone()));
         facts.extend(self.other_symptoms.iter().map(|it| ("Also", it.clone())));
         facts.extend(self.repair.clone().map(|it| ("Repair", it)));
-        let ext4 = if self.possible_on_ext4 { "possible on ext4" } else { "not possible on ext4" };
-        facts.extend(report.model.posix.then(|| ("Model", ext4.to_owned())));
+        facts.push(("Model", self.model.to_owned()));
         facts.push(("States", self.states.to_string()));
         facts.extend(self.known.iter().map(|it| ("Known", one_line(it.reason.trim(), 400))));
         facts
     }
 
-    pub(crate) fn text(&self, report: &Report, style: Style) -> String {
+    pub(crate) fn text(&self, style: Style) -> String {
         let facts: String = self
-            .facts(report)
+            .facts()
             .iter()
             .map(|(name, text)| style.wrap(&format!("  {name:9}"), text))
             .collect();

@@ -152,7 +152,7 @@ impl Report {
             }));
             text = results::align_columns("", &rows, 1..3) + "\n";
         }
-        text.extend(self.causes.iter().map(|it| it.text(self, style) + "\n"));
+        text.extend(self.causes.iter().map(|it| it.text(style) + "\n"));
         let mut violations =
             self.causes.iter().filter(|it| it.status == Status::Violation).peekable();
         if violations.peek().is_some() && violations.all(|it| it.before_first_acknowledgement) {
@@ -193,7 +193,7 @@ impl Report {
                 Status::Known | Status::Accepted => Verdict::Valid,
                 Status::Unconfirmed => Verdict::Unknown,
             };
-            findings.push(finding(cause.heading(), verdict, cause.text(self, Style::PLAIN)));
+            findings.push(finding(cause.heading(), verdict, cause.text(Style::PLAIN)));
         }
         findings
     }
@@ -207,7 +207,7 @@ impl Report {
         self.verdict = Some(self.verdict());
         self.known = self.known();
         for cause in self.causes.iter().filter(|it| it.directory.exists()) {
-            cause.write_text(self)?;
+            cause.write_text()?;
         }
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
         write_report(&directory.join("junit.xml"), junit.as_bytes())?;

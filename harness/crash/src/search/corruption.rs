@@ -120,6 +120,8 @@ impl Trial<'_> {
             let cause = Cause {
                 title: format!("undetected {what} in `{}`", block.shape()),
                 possible_on_ext4: true,
+                file_systems: &["ext4", "xfs"],
+                model: "possible on ext4 and XFS, which have no checksums for data",
                 crash: "after the workload".to_owned(),
                 losses: vec![LostData {
                     description,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use itertools::Itertools as _;
 use results::printable::one_line;
-use sandbox::disk::recording::{CrashPoint, CrashState, Loss, LossKind, Model, Recording};
+use sandbox::disk::recording::{CrashPoint, CrashState, FileSystems, Loss, LossKind, Recording};
 
 use super::run::Run;
 use crate::report::{Cause, Fate, LostData, TraceLine};
@@ -37,10 +37,14 @@ impl Crash<'_> {
                 it.losses.iter().take(LOSSES_MAX).map(|loss| loss.describe(it.point.recording));
             [it.moment()].into_iter().chain(losses).chain(kill).join("; ")
         });
+        let own = self.point.file_systems(self.losses)?;
+        let earlier = first.map_or(Ok(own), |it| it.point.file_systems(it.losses))?;
+        let file_systems = own.max(earlier);
         Ok(Cause {
             title: self.title(),
-            possible_on_ext4: first.map_or(Ok(true), Crash::is_possible_on_ext4)?
-                && self.is_possible_on_ext4()?,
+            possible_on_ext4: file_systems != FileSystems::Posix,
+            file_systems: file_systems.names(),
+            model: file_systems.description(),
             is_during_recovery: first.is_some() && self.is_during_recovery(),
             repair: self.repair(),
             first_crash,
@@ -130,16 +134,6 @@ impl Crash<'_> {
         !operation.path().is_empty()
             && !operation.is_fsync()
             && !self.state.lost.contains_key(&index)
-    }
-
-    fn is_possible_on_ext4(&self) -> Result<bool> {
-        let CrashPoint { recording, model, index, .. } = *self.point;
-        if !model.posix {
-            return Ok(true);
-        }
-        let on_ext4 = CrashPoint::at(recording, Model { posix: false, ..model }, index)?
-            .apply(self.losses)?;
-        Ok(on_ext4.snapshot.digest() == self.state.snapshot.digest())
     }
 
     /// Lists the operations around each loss, and those before the crash.

@@ -155,7 +155,11 @@ impl Trial<'_> {
             run,
             point: &point,
             losses: &[],
-            state: CrashState { snapshot: point.cached.clone(), lost: BTreeMap::new() },
+            state: CrashState {
+                snapshot: point.cached.clone(),
+                lost: BTreeMap::new(),
+                has_zero_tail: false,
+            },
         };
         let cause = match failed {
             Some(failed) => explain(&crash, failed, "and a restart with the page cache intact")?,

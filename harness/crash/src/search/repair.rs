@@ -27,6 +27,14 @@ impl Crash<'_> {
             {
                 Some(it)
             }
+            ([_], _)
+                if loss.kind == LossKind::Hole && lost.written().is_some() && !is_acknowledged =>
+            {
+                return Some(format!(
+                    "let recovery detect zeros in the unsynced end of `{}`, for example by a checksum, and discard that end",
+                    lost.path().escape_debug()
+                ));
+            }
             // No sync makes a write atomic.
             ([_], survivor) if loss.kind == LossKind::Whole => {
                 survivor.filter(|_| !is_acknowledged)

@@ -125,6 +125,7 @@ impl<'a> Trial<'a> {
         RecorderOptions {
             limit_bytes: self.search.options.limit_bytes,
             initial_data: InitialData::Omitted,
+            disk_model: self.search.options.model.version,
             ..RecorderOptions::new(self.search.scratch.new_recording())
         }
     }

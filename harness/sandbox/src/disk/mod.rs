@@ -46,6 +46,7 @@ mod power_loss;
 pub mod recording;
 mod rewind;
 mod survival;
+mod version;
 
 pub use corruption::{CorruptionMode, Damage, Decay, damage};
 pub use directory::{DataDirectory, RestoredState};
@@ -59,3 +60,4 @@ pub use point::Point;
 pub use power::Outage;
 pub use power_loss::{LossReport, Lost, lose_power};
 pub use survival::Remains;
+pub use version::DiskModel;

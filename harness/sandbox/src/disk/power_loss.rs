@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use rand::{Rng, RngExt};
 use serde::{Deserialize, Serialize};
 
+use super::DiskModel;
 use super::book::{Directory, FileChange, FileId, Names, UnsyncedChanges, What};
 use super::ledger::Room;
 use super::rewind::rewind;
@@ -167,7 +168,9 @@ fn restore_files(
         let Some(place) = places.get(file) else { continue };
         let remains = if named.contains(file) { remains } else { Remains::Nothing };
         let ends: Vec<u64> = changes.iter().map(|it| it.number).chain([u64::MAX]).collect();
-        let bytes = restore_file(changes, place, remains.choose(&ends, rng), remains, rng)?;
+        // The plans of the bundled store name no version. It gets holes through `remains`.
+        let bytes =
+            restore_file(changes, place, remains.choose(&ends, rng), DiskModel::V1, remains, rng)?;
         lost.note_content(&place.file_name().unwrap_or_default().to_string_lossy(), bytes);
     }
     Ok(())
@@ -179,12 +182,13 @@ pub(super) fn restore_file(
     changes: &[FileChange],
     place: &Path,
     journal_end: u64,
+    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
 ) -> io::Result<Option<u64>> {
     let file = File::options().read(true).write(true).open(place)?;
     let length = file.metadata()?.len();
-    let survival = Unsynced { changes, length, journal_end }.draw(remains, rng);
+    let survival = Unsynced { changes, length, journal_end, model }.draw(remains, rng);
     rewind(&file, changes, &survival)?;
     Ok(changes.iter().zip(&survival.kept).filter_map(taken).reduce(|sum, bytes| sum + bytes))
 }
@@ -192,7 +196,7 @@ pub(super) fn restore_file(
 /// Returns the number of bytes that a change lost, or `None` if all of it survived.
 fn taken((change, kept): (&FileChange, &Kept)) -> Option<u64> {
     let (What::Write { bytes, .. }, Kept::Bytes(ranges)) = (change.undo.what, kept) else {
-        return (*kept == Kept::Nothing).then_some(0);
+        return (*kept != Kept::Length).then_some(0);
     };
     let left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
     (left < bytes).then_some(bytes - left)

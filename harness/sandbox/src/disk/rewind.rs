@@ -25,6 +25,10 @@ pub(super) fn rewind(file: &File, changes: &[FileChange], survival: &Survival) -
         match kept {
             Kept::Nothing => {}
             Kept::Length => again.push(Redo::Length(file.metadata()?.len())),
+            Kept::Zeros(ranges) => again.extend(ranges.iter().map(|it| Redo::Write {
+                offset: it.start,
+                bytes: vec![0; (it.end - it.start) as usize],
+            })),
             Kept::Bytes(ranges) => {
                 for range in ranges {
                     let mut bytes = vec![0; (range.end - range.start) as usize];

@@ -3,7 +3,10 @@
 //! - Each sector keeps a prefix of the writes to it, independently of other sectors.
 //! - Changes of the length are journaled, so a prefix of them survives. An append may end at a page
 //!   boundary, and may lag behind the journal, because its blocks are allocated at writeback.
-//! - Appended data reaches the disk before the length that covers it, except with [`Remains::Some`].
+//! - A length can reach the disk before the appended data. A new block is then lost as a whole, except with
+//!   [`Remains::Some`].
+//! - A truncation that is undone may have zeroed the rest of its last block.
+//! - [`DiskModel::V1`] has neither of these two, but has holes with [`Remains::Some`].
 //! - Writes whose fsync failed never survive.
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §3.
@@ -13,6 +16,7 @@ use std::ops::Range;
 
 use rand::{Rng, RngExt};
 
+use super::DiskModel;
 use super::book::{Fate, FileChange, What};
 
 /// Disks write a sector completely or not at all.
@@ -31,8 +35,8 @@ pub enum Remains {
     /// Everything survives, because the system had written it already. Changes lost by a failed
     /// fsync are still lost.
     All,
-    /// A random part survives. Writes may be torn, but appended data has no holes, as on ext4 with
-    /// `data=ordered`.
+    /// A random part survives. Writes may be torn, as on ext4 with its default options. Appended data has no
+    /// holes on the disk of the bundled store.
     Ordered,
 }
 
@@ -65,6 +69,8 @@ pub(super) enum Kept {
     Nothing,
     /// The change of length.
     Length,
+    /// The zeros that a truncation left in these ranges, but not its length.
+    Zeros(Vec<Range<u64>>),
     /// These ranges of the file, as the write left them.
     Bytes(Vec<Range<u64>>),
 }
@@ -78,37 +84,60 @@ pub(super) struct Unsynced<'a> {
     pub(super) length: u64,
     /// The journal has reached the disk for changes with lower numbers.
     pub(super) journal_end: u64,
+    pub(super) model: DiskModel,
 }
 
 impl Unsynced<'_> {
     pub(super) fn draw(self, remains: Remains, rng: &mut impl Rng) -> Survival {
         let (covered, length) = remains.choose(&self.lengths(), rng);
-        let written_back = remains.choose(&(0..=self.lost_truncation()).collect::<Vec<_>>(), rng);
+        let is_v1 = self.model == DiskModel::V1;
+        let freed_from = self.freed_from();
+        let candidates = freed_from.partition_point(|it| *it > 0);
+        let written_back = remains.choose(&(0..=candidates).collect::<Vec<_>>(), rng);
         let odds = remains.choose(&[0.25, 0.5, 0.75, 0.95, 1.0], rng);
+        let has_holes = remains == Remains::Some || !is_v1 && rng.random();
         let mut kept = vec![Kept::Nothing; self.changes.len()];
         // Newest first: a sector that has a write also has all earlier ones.
         let mut on_disk = HashSet::new();
         for (index, change) in self.changes.iter().enumerate().rev() {
-            let What::Write { offset, bytes } = change.undo.what else {
-                if self.is_journaled(change) {
-                    kept[index] = Kept::Length;
-                }
-                continue;
-            };
             let limit = if index + 1 < covered { u64::MAX } else { length };
-            let range = offset..(offset + bytes).min(self.length_after(index)).min(limit);
-            let is_ordered = remains != Remains::Some && index < covered;
-            kept[index] = Kept::Bytes(filter_sectors(range, |part| {
-                let sector = part.start / SECTOR_BYTES;
-                if change.fate != Fate::Pending {
+            let range = match change.undo.what {
+                What::Length(_) if self.is_journaled(change) => {
+                    kept[index] = Kept::Length;
+                    continue;
+                }
+                What::Length(_) if is_v1 => continue,
+                What::Length(new) => new..change.undo.length.min(new.next_multiple_of(PAGE_BYTES)),
+                What::Write { offset, bytes } => {
+                    offset..(offset + bytes).min(self.length_after(index))
+                }
+            };
+            let range = range.start..range.end.min(limit);
+            let is_ordered = !has_holes && index < covered;
+            let has_new_blocks = !is_v1 && remains != Remains::Some;
+            let new_from = change.undo.length.next_multiple_of(PAGE_BYTES);
+            let ranges = filter_sectors(range.clone(), |part| {
+                if change.fate != Fate::Pending || part.start >= freed_from[index] {
                     return change.fate == Fate::Durable;
                 }
+                let unit = if has_new_blocks && part.start >= new_from {
+                    PAGE_BYTES
+                } else {
+                    SECTOR_BYTES
+                };
+                let start = part.start / unit * unit;
+                let sectors = start / SECTOR_BYTES..(start + unit) / SECTOR_BYTES;
                 let is_required = is_ordered && part.end > change.undo.length;
-                if is_required || index < written_back && rng.random_bool(odds) {
-                    on_disk.insert(sector);
+                let is_drawn = index < written_back && part.start == start.max(range.start);
+                if is_required || is_drawn && rng.random_bool(odds) {
+                    on_disk.insert(part.start / SECTOR_BYTES);
                 }
-                on_disk.contains(&sector)
-            }));
+                sectors.into_iter().any(|it| on_disk.contains(&it))
+            });
+            kept[index] = match change.undo.what {
+                What::Length(_) => Kept::Zeros(ranges),
+                What::Write { .. } => Kept::Bytes(ranges),
+            };
         }
         Survival { kept, length }
     }
@@ -129,9 +158,16 @@ impl Unsynced<'_> {
                     lengths.clear();
                 }
                 What::Write { offset, bytes } if after.min(offset + bytes) > length => {
-                    let first_page = length.max(offset) / PAGE_BYTES + 1;
+                    let start =
+                        if self.model == DiskModel::V1 { length.max(offset) } else { length };
+                    let first_page = start / PAGE_BYTES + 1;
                     length = after.min(offset + bytes);
-                    let pages = first_page..length.div_ceil(PAGE_BYTES);
+                    // Of the gap before a sparse write, only the first boundary is listed.
+                    let within = (first_page + 1).max(offset / PAGE_BYTES + 1)..;
+                    let pages = [first_page]
+                        .into_iter()
+                        .chain(within)
+                        .take_while(|it| it * PAGE_BYTES < length);
                     lengths.extend(pages.map(|page| (index + 1, page * PAGE_BYTES)));
                     if change.fate == Fate::Durable {
                         lengths.clear();
@@ -144,14 +180,22 @@ impl Unsynced<'_> {
         lengths
     }
 
-    /// Returns the index of the first truncation that is undone, or the number of changes. Later
-    /// writes went to new blocks, and must not show in the old content.
-    fn lost_truncation(self) -> usize {
-        let is_lost = |change: &FileChange| {
-            let shrinks = matches!(change.undo.what, What::Length(it) if it < change.undo.length);
-            shrinks && change.fate == Fate::Pending && !self.is_journaled(change)
+    /// Returns for each change the start of the blocks that undone truncations have freed by then. Writes to these
+    /// offsets went to new blocks, and must not show in the old content.
+    fn freed_from(self) -> Vec<u64> {
+        let mut start = u64::MAX;
+        let after = |change: &FileChange| {
+            if let What::Length(new) = change.undo.what
+                && new < change.undo.length
+                && change.fate == Fate::Pending
+                && !self.is_journaled(change)
+            {
+                let is_v1 = self.model == DiskModel::V1;
+                start = start.min(if is_v1 { 0 } else { new.next_multiple_of(PAGE_BYTES) });
+            }
+            start
         };
-        self.changes.iter().position(is_lost).unwrap_or(self.changes.len())
+        self.changes.iter().map(after).collect()
     }
 
     fn is_journaled(self, change: &FileChange) -> bool {

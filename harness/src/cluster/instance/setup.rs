@@ -8,8 +8,8 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use nix::unistd::{AccessFlags, access};
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
-use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
+use sandbox::disk::{DataDirectory, DiskModel};
 use sandbox::image::Rootfs;
 use sandbox::process::Start;
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,8 @@ pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) has_disk_faults: bool,
     /// Whether the operations of its mounted disk are recorded.
     pub(in crate::cluster) records_disk: bool,
+    /// As in the plan.
+    pub(in crate::cluster) disk_model: Option<DiskModel>,
 }
 
 /// How orders for the clock and the disk reach a server.
@@ -69,6 +71,7 @@ impl Instance {
             has_clock_faults,
             has_disk_faults,
             records_disk,
+            disk_model,
         } = setup;
         if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
@@ -111,6 +114,9 @@ impl Instance {
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
                 instance.control_from_outside(&program, port, records_disk)?;
+                if let Some(disk) = instance.data.mounted() {
+                    disk.set_model(disk_model.unwrap_or(DiskModel::V1));
+                }
             }
         }
         for entry in std::fs::read_dir(&instance.home)? {

@@ -296,6 +296,7 @@ mod tests {
         let start = Start { program: "/bin/sh".into(), arguments, ..Start::default() };
         let instance = Setup {
             records_disk: false,
+            disk_model: None,
             name: "n1".to_owned(),
             home: home.to_owned(),
             start,

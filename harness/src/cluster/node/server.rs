@@ -55,6 +55,7 @@ pub(in crate::cluster) fn instance_setup(
         files: launch.files,
         controls,
         has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),
+        disk_model: plan.suite.cluster.disk_model,
         records_disk: acts().any(FaultAct::records_disk),
         has_disk_faults: acts().any(Act::orders_disk),
     })

@@ -41,6 +41,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use results::known::KnownFailure;
+use sandbox::disk::DiskModel;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
@@ -185,10 +186,13 @@ pub struct ClusterSpec {
     /// the store's default, which runs of a few minutes never reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<usize>,
-    /// Whether a power loss can leave zeros within data that was appended to a file. `None`: only for
+    /// Whether a power loss can lose any sector of an append, even in a new block. `None`: only for
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
+    /// The version of the disk model for an external target. `None`: in a suite the newest, and in a plan `v1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_model: Option<DiskModel>,
     /// Whether the files written before the cluster is first ready become durable then. `None`: in a
     /// suite they do, and in a plan they do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -228,6 +232,15 @@ pub struct ClusterSpec {
     /// has them.
     #[serde(default)]
     pub keyspaces: BTreeMap<String, Keyspace>,
+}
+
+impl ClusterSpec {
+    /// Returns the disk model of a new plan. Only `v1` has appends without any holes.
+    pub(crate) fn resolved_disk_model(&self) -> DiskModel {
+        self.disk_model
+            .or((self.append_holes == Some(false)).then_some(DiskModel::V1))
+            .unwrap_or_default()
+    }
 }
 
 impl Serialize for ClusterSpec {

@@ -10,16 +10,37 @@ use serde::{Deserialize, Serialize};
 use super::content::Content;
 use super::loss::{self, Loss};
 use super::{Change, Effect, Id, Recording, Snapshot, split};
-use crate::disk::survival::PAGE_BYTES;
+use crate::disk::DiskModel;
+use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
-/// The guarantees of the file system. The default is ext4 with `data=ordered`.
+/// The guarantees of the file system. The default covers ext4 with its default options.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Model {
     /// There is no journal: only the fsync of its directory makes a name durable.
     pub posix: bool,
-    /// A file's length can reach the disk before its data.
+    /// Any sector of an append can be lost on its own, even in a new block.
     pub append_holes: bool,
+    /// Must be the version under which the recording was made.
+    #[serde(default = "DiskModel::unversioned")]
+    pub version: DiskModel,
+}
+
+impl Model {
+    /// Whether a file's length can reach the disk before its data.
+    pub(super) fn has_holes(self) -> bool {
+        self.append_holes || self.version != DiskModel::V1
+    }
+
+    /// Returns the bytes around `offset` that a write to a file of `length` loses together. A new block stays an
+    /// unwritten extent until all of it is on the disk.
+    pub(super) fn unit_at(self, offset: u64, length: u64) -> Range<u64> {
+        let is_new = self.version != DiskModel::V1
+            && !self.append_holes
+            && offset >= length.next_multiple_of(PAGE_BYTES);
+        let bytes = if is_new { PAGE_BYTES } else { SECTOR_BYTES };
+        offset / bytes * bytes..(offset / bytes + 1) * bytes
+    }
 }
 
 /// A change that is not durable.
@@ -32,13 +53,18 @@ pub(super) struct Pending {
     pub(super) range: Range<u64>,
     /// Whether it is a change of length that the journal has made durable. It waits for earlier writes.
     pub(super) is_committed: bool,
-    /// Whether it is a write that has made its file longer.
-    pub(super) is_append: bool,
+    /// For a write, the length that its file had before.
+    pub(super) old_length: u64,
     /// The ways to lose it alone. The first loses all of it.
     pub(super) losses: Arc<[Loss]>,
 }
 
 impl Pending {
+    /// Whether it is a write that has made its file longer.
+    pub(super) fn is_append(&self) -> bool {
+        self.range.end > self.old_length
+    }
+
     /// Whether it is a write to `file` that starts within `range`. `None` is the whole file.
     fn writes_to(&self, file: Id, range: Option<&Range<u64>>) -> bool {
         self.file == Some(file)
@@ -147,13 +173,13 @@ impl<'r> CrashPoint<'r> {
 
     fn push(&mut self, file: Option<Id>, range: Range<u64>, losses: Vec<Loss>) {
         self.loss_count += losses.len();
-        let is_append = file.is_some_and(|it| range.end > self.cached.content(it).length);
+        let old_length = file.map_or(0, |it| self.cached.content(it).length);
         self.pending.push(Pending {
             operation: self.index,
             file,
             range,
             is_committed: false,
-            is_append,
+            old_length,
             losses: losses.into(),
         });
     }
@@ -167,18 +193,20 @@ impl<'r> CrashPoint<'r> {
         self.pending.extend(self.unwritten.extract_if(.., is_dirtied));
         let (data, content) = (self.recording.data(self.index, range)?, self.cached.content(file));
         let changed = content.changed_sectors(range.start, &data)?;
-        let losses = loss::of_write(self.index, range, content.length, changed, self.model);
+        let losses = loss::of_write(self.index, range, content.length, &changed, self.model);
         self.push(Some(file), range.clone(), losses);
         self.cached.content(file).write(range.start, &data)
     }
 
     fn resize(&mut self, file: Id, length: u64) -> io::Result<()> {
+        let losses =
+            loss::of_resize(self.index, self.cached.content(file).length, length, self.model);
         self.cached.content(file).resize(length)?;
         for page in self.unwritten.iter_mut().filter(|it| it.file == Some(file)) {
             page.range.end = page.range.end.min(length);
         }
         self.unwritten.retain(|it| !it.range.is_empty());
-        self.push(Some(file), 0..0, vec![Loss::whole(self.index)]);
+        self.push(Some(file), 0..0, losses);
         Ok(())
     }
 

@@ -5,8 +5,9 @@
 //! | what is lost | takes along |
 //! |---|---|
 //! | a write to a sector | later writes to that sector |
+//! | a write to a new block | all writes to that block |
 //! | the growth of a file | later changes of its length |
-//! | a truncation | later changes of the file |
+//! | a truncation | later writes to the blocks that it frees |
 //! | a change of a name | later changes of that name |
 //! | on ext4, a change of a name or a resize | all later changes of names and lengths |
 
@@ -15,7 +16,8 @@ use std::io;
 use std::ops::Range;
 
 use super::crash_point::Pending;
-use super::{CrashPoint, Effect, Id, Loss, LossKind, Snapshot, split};
+use super::{Change, CrashPoint, Effect, Id, Loss, LossKind, Model, Snapshot, split};
+use crate::disk::DiskModel;
 use crate::disk::mounted::Place;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
@@ -25,16 +27,21 @@ pub struct CrashState {
     pub snapshot: Snapshot,
     /// The operations that did not reach the disk completely.
     pub lost: BTreeMap<usize, LossKind>,
+    /// Whether the last append that has lengthened a file has lost its last byte.
+    pub has_zero_tail: bool,
 }
 
 /// The consequences of the losses so far for one file.
-#[derive(Default)]
 struct FileLosses {
+    /// Until the state is complete, the content may go on beyond it, with bytes that a truncation failed to clear.
+    length: u64,
     is_length_fixed: bool,
-    /// The length that the file would have without losses, once it has changed.
-    cached_length: Option<u64>,
-    is_truncation_lost: bool,
+    /// The length that the file would have without losses.
+    cached_length: u64,
+    /// The start of the blocks that a lost truncation has freed. Later writes to these offsets went to other blocks.
+    freed_from: u64,
     stale_sectors: BTreeSet<u64>,
+    has_zero_tail: bool,
 }
 
 struct Builder<'p> {
@@ -51,7 +58,7 @@ impl CrashPoint<'_> {
         let lost = self.unwritten.iter().map(|it| (it.operation, LossKind::Whole)).collect();
         let mut builder = Builder {
             point: self,
-            state: CrashState { snapshot: self.durable.clone(), lost },
+            state: CrashState { snapshot: self.durable.clone(), lost, has_zero_tail: false },
             has_journal_ended: false,
             stale_names: BTreeSet::new(),
             files: BTreeMap::new(),
@@ -64,49 +71,86 @@ impl CrashPoint<'_> {
             let own = &own[..own.partition_point(|it| it.operation == change.operation)];
             let is_length_durable =
                 change.file.and_then(|it| last_resizes.get(&it)) >= Some(&change.operation);
-            match change.file {
-                Some(file) if !change.range.is_empty() => {
-                    builder.write(file, change, own, is_length_durable)?;
+            match *self.effect(change) {
+                Effect::Write { file, .. } => {
+                    builder.write(file, change, own, is_length_durable)?
                 }
-                _ => builder.change_metadata(change, !own.is_empty() && !is_length_durable)?,
+                Effect::Resize { file, length } => {
+                    let kind = builder.resize(file, length, own, is_length_durable)?;
+                    builder.note_metadata(change, kind);
+                }
+                Effect::Names(ref names) => {
+                    let kind = builder.rename(names, !own.is_empty());
+                    builder.note_metadata(change, kind);
+                }
+                _ => unreachable!("only names, lengths and writes are pending"),
             }
+        }
+        for (file, losses) in builder.files {
+            builder.state.snapshot.content(file).resize(losses.length)?;
+            builder.state.has_zero_tail |= losses.has_zero_tail;
         }
         Ok(builder.state)
     }
 }
 
-impl Builder<'_> {
-    fn change_metadata(&mut self, change: &Pending, mut is_lost: bool) -> io::Result<()> {
-        is_lost |= self.has_journal_ended;
-        match *self.point.effect(change) {
-            Effect::Names(ref names) => {
-                is_lost |= names.iter().any(|(place, _)| self.stale_names.contains(place));
-                if is_lost {
-                    self.stale_names.extend(names.iter().map(|(place, _)| place));
-                } else {
-                    self.state.snapshot.rename(names);
-                }
-            }
-            Effect::Resize { file, length } => {
-                let (losses, content) =
-                    (self.files.entry(file).or_default(), self.state.snapshot.content(file));
-                let is_truncation =
-                    length < losses.cached_length.replace(length).unwrap_or(content.length);
-                is_lost |= losses.is_length_fixed;
-                losses.is_length_fixed = is_lost;
-                losses.is_truncation_lost |= is_lost && is_truncation;
-                if !is_lost {
-                    content.resize(length)?;
-                    losses.stale_sectors.split_off(&length.div_ceil(SECTOR_BYTES));
-                }
-            }
-            _ => unreachable!("only names, lengths and writes are pending"),
-        }
-        if is_lost {
-            self.state.lost.insert(change.operation, LossKind::Whole);
+impl<'p> Builder<'p> {
+    fn note_metadata(&mut self, change: &Pending, loss: Option<LossKind>) {
+        if let Some(kind) = loss {
+            self.state.lost.insert(change.operation, kind);
             self.has_journal_ended = !self.point.model.posix;
         }
-        Ok(())
+    }
+
+    fn rename(&mut self, names: &'p Change, is_lost: bool) -> Option<LossKind> {
+        let places = || names.iter().map(|(place, _)| place);
+        if is_lost || self.has_journal_ended || places().any(|it| self.stale_names.contains(it)) {
+            self.stale_names.extend(places());
+            return Some(LossKind::Whole);
+        }
+        self.state.snapshot.rename(names);
+        None
+    }
+
+    fn resize(
+        &mut self,
+        file: Id,
+        length: u64,
+        own: &[Loss],
+        is_durable: bool,
+    ) -> io::Result<Option<LossKind>> {
+        let model = self.point.model;
+        let content = self.state.snapshot.content(file);
+        let losses = self.files.entry(file).or_insert_with(|| FileLosses::new(content.length));
+        let is_atomic = model.version == DiskModel::V1;
+        let is_truncation = length < std::mem::replace(&mut losses.cached_length, length);
+        let block_end = length.next_multiple_of(if is_atomic { SECTOR_BYTES } else { PAGE_BYTES });
+        losses.is_length_fixed |=
+            self.has_journal_ended || !is_durable && own.iter().any(|it| it.kind != LossKind::Hole);
+        let is_lost = losses.is_length_fixed;
+        let mut kind = is_lost.then_some(LossKind::Whole);
+        if is_lost && is_truncation {
+            losses.freed_from = losses.freed_from.min(if is_atomic { 0 } else { block_end });
+        } else if !is_lost {
+            content.resize(content.length.clamp(length, block_end))?;
+            losses.has_zero_tail &= length >= losses.length;
+            losses.length = length;
+            losses.stale_sectors.split_off(&(block_end / SECTOR_BYTES));
+        }
+        // ext4 writes the zeros before it commits the truncation, and XFS does not.
+        let is_forced = !is_lost && (is_atomic || !model.posix);
+        let tail = length..block_end.min(content.length);
+        for part in split(&tail, SECTOR_BYTES).filter(|_| is_truncation) {
+            // A truncation that another loss takes along is lost as a whole.
+            let is_missing = is_lost && own.is_empty() || overlaps(own, &part);
+            if is_forced || losses.keeps(&part, is_missing) {
+                content.write(part.start, &vec![0; (part.end - part.start) as usize])?;
+                kind = if is_lost { Some(LossKind::Torn) } else { kind };
+            } else {
+                kind = kind.or(Some(LossKind::Hole));
+            }
+        }
+        Ok(kind)
     }
 
     fn write(
@@ -116,66 +160,88 @@ impl Builder<'_> {
         own: &[Loss],
         is_length_durable: bool,
     ) -> io::Result<()> {
-        let (losses, content) =
-            (self.files.entry(file).or_default(), self.state.snapshot.content(file));
-        let (range, length, has_holes) =
-            (&change.range, content.length, self.point.model.append_holes);
-        losses.cached_length = Some(losses.cached_length.unwrap_or(length).max(range.end));
+        let model = self.point.model;
+        let content = self.state.snapshot.content(file);
+        let losses = self.files.entry(file).or_insert_with(|| FileLosses::new(content.length));
+        let range = &change.range;
+        let length = losses.length;
+        losses.cached_length = losses.cached_length.max(range.end);
         if range.end > length {
             losses.is_length_fixed |= self.has_journal_ended;
-            let end = if is_length_durable {
+            losses.length = if is_length_durable {
                 range.end
             } else {
-                losses.appended_length(range, length, own, has_holes)
+                losses.appended_length(range, own, model)
             };
-            losses.is_length_fixed |= end < range.end;
-            content.resize(end)?;
+            losses.is_length_fixed |= losses.length < range.end;
+            content.resize(losses.length.max(content.length))?;
         }
         let mut kept: Vec<Range<u64>> = Vec::new();
-        for part in split(&(range.start..range.end.min(content.length)), SECTOR_BYTES) {
-            let sector = part.start / SECTOR_BYTES;
-            let is_lost =
-                own.iter().any(|it| it.bytes.start < part.end && part.start < it.bytes.end);
+        for part in split(&(range.start..range.end.min(losses.length)), SECTOR_BYTES) {
+            let unit = model.unit_at(part.start, change.old_length);
             // Without holes, the end of a file reaches the disk before a length that covers it.
-            let is_forced = is_length_durable && !has_holes && (sector + 1) * SECTOR_BYTES > length;
-            if is_lost && !is_forced
-                || losses.is_truncation_lost
-                || losses.stale_sectors.contains(&sector)
-            {
-                losses.stale_sectors.insert(sector);
-            } else if let Some(last) = kept.last_mut().filter(|it| it.end == part.start) {
-                last.end = part.end;
-            } else {
-                kept.push(part);
+            let is_forced = is_length_durable && !model.has_holes() && unit.end > length;
+            let written = unit.start.max(range.start)..unit.end.min(range.end).min(losses.length);
+            if !losses.keeps(&unit, !is_forced && overlaps(own, &written)) {
+                continue;
+            }
+            match kept.last_mut() {
+                Some(last) if last.end == part.start => last.end = part.end,
+                _ => kept.push(part),
             }
         }
         for part in &kept {
             content.write(part.start, &self.point.recording.data(change.operation, part)?)?;
         }
+        if losses.length > length {
+            losses.has_zero_tail =
+                losses.length > range.start && kept.last().is_none_or(|it| it.end < losses.length);
+        }
         if kept.first() != Some(range) {
-            let kind = if kept.is_empty() { LossKind::Whole } else { LossKind::Torn };
+            let has_grown = losses.length > length && !is_length_durable;
+            let kind = if kept.is_empty() && !has_grown { LossKind::Whole } else { LossKind::Torn };
             self.state.lost.insert(change.operation, kind);
         }
         Ok(())
     }
 }
 
+fn overlaps(losses: &[Loss], bytes: &Range<u64>) -> bool {
+    losses.iter().any(|it| it.bytes.start < bytes.end && bytes.start < it.bytes.end)
+}
+
 impl FileLosses {
-    /// Returns the length after an append to a file of `length`: its end, a page boundary within it, or the old one.
-    fn appended_length(
-        &self,
-        range: &Range<u64>,
-        length: u64,
-        own: &[Loss],
-        has_holes: bool,
-    ) -> u64 {
-        let start = length.max(range.start);
+    fn new(length: u64) -> FileLosses {
+        FileLosses {
+            length,
+            is_length_fixed: false,
+            cached_length: length,
+            freed_from: u64::MAX,
+            stale_sectors: BTreeSet::new(),
+            has_zero_tail: false,
+        }
+    }
+
+    /// Returns whether a change of one sector or new block reaches the disk. If not, no later one does.
+    fn keeps(&mut self, unit: &Range<u64>, is_lost: bool) -> bool {
+        let sectors = unit.start / SECTOR_BYTES..unit.end.div_ceil(SECTOR_BYTES);
+        if self.stale_sectors.contains(&sectors.start) || unit.start >= self.freed_from {
+            return false;
+        }
+        self.stale_sectors.extend(sectors.filter(|_| is_lost));
+        !is_lost
+    }
+
+    /// Returns the length after an append: its end, a page boundary before that, or the old length.
+    fn appended_length(&self, range: &Range<u64>, own: &[Loss], model: Model) -> u64 {
+        let start = self.length.max(range.start);
         let sector = start / SECTOR_BYTES;
-        if self.is_length_fixed || !has_holes && self.stale_sectors.contains(&sector) {
-            return length;
+        if self.is_length_fixed || !model.has_holes() && self.stale_sectors.contains(&sector) {
+            return self.length;
         }
         let ends_append = |it: &&Loss| {
-            it.bytes.end > sector * SECTOR_BYTES && !(has_holes && it.kind == LossKind::Hole)
+            it.bytes.end > sector * SECTOR_BYTES
+                && !(model.has_holes() && it.kind == LossKind::Hole)
         };
         match own
             .iter()
@@ -183,8 +249,8 @@ impl FileLosses {
             .map(|it| it.bytes.start / PAGE_BYTES * PAGE_BYTES)
             .min()
         {
-            Some(page) if page > start => page,
-            Some(_) => length,
+            Some(page) if page <= start && model.version == DiskModel::V1 => self.length,
+            Some(page) => page.max(self.length),
             None => range.end,
         }
     }

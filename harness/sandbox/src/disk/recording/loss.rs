@@ -9,6 +9,7 @@ use rand::rngs::ChaCha8Rng;
 
 use super::crash_point::Pending;
 use super::{CrashPoint, Model, Recording, split};
+use crate::disk::DiskModel;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 /// What happens to a change.
@@ -16,9 +17,10 @@ use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 pub enum LossKind {
     /// None of it reaches the disk.
     Whole,
-    /// Some bytes of a write do not. An append ends before them.
+    /// Some bytes of a write do not. An append ends before them. A truncation loses its length, but zeroes the
+    /// other bytes of its last block.
     Torn,
-    /// Some bytes of an append do not, but its length does.
+    /// The length of an append or a truncation does, but some of its bytes do not.
     Hole,
 }
 
@@ -39,11 +41,13 @@ impl Loss {
         Loss { operation, kind: LossKind::Whole, bytes: 0..u64::MAX }
     }
 
-    /// Lists up to `count` other tears of a torn write, each of which loses one sector.
+    /// Lists up to `count` other tears of a torn write, each of which loses one sector or block.
     pub fn other_tears(&self, recording: &Recording, count: usize) -> Vec<Loss> {
         let written = recording.operations[self.operation].written();
         let range = written.filter(|_| self.kind != LossKind::Whole).unwrap_or_default();
-        let sectors = split(&range, SECTOR_BYTES).collect_vec();
+        // A hole may lie in a new block, which is lost as a whole.
+        let unit = if self.kind == LossKind::Hole { PAGE_BYTES } else { SECTOR_BYTES };
+        let sectors = split(&range, unit).collect_vec();
         // An odd step reaches different sectors of the pages.
         let step = sectors.len().div_ceil(count) | 1;
         sectors.into_iter().step_by(step).map(|bytes| Loss { bytes, ..*self }).collect()
@@ -55,9 +59,21 @@ impl Loss {
         let operation = &recording.operations[*index];
         match kind {
             LossKind::Whole => format!("#{index} {operation} was lost"),
+            LossKind::Torn if operation.written().is_none() => {
+                format!(
+                    "#{index} {operation} was torn: the old length remains, with zeros after the new one"
+                )
+            }
+            LossKind::Hole if operation.written().is_none() => {
+                format!(
+                    "#{index} {operation} did not clear bytes {bytes:?}, which return when the file grows"
+                )
+            }
             LossKind::Torn => format!("#{index} {operation} was torn: bytes {bytes:?} were lost"),
             LossKind::Hole => {
-                format!("#{index} {operation} left a hole: bytes {bytes:?} were lost")
+                format!(
+                    "#{index} {operation} left a hole: the file grew, but bytes {bytes:?} were not written"
+                )
             }
         }
     }
@@ -69,7 +85,7 @@ pub(super) fn of_write(
     operation: usize,
     range: &Range<u64>,
     length: u64,
-    mut changed: Vec<u64>,
+    changed: &[u64],
     model: Model,
 ) -> Vec<Loss> {
     let (mut losses, is_append) = (vec![Loss::whole(operation)], range.end > length);
@@ -81,20 +97,41 @@ pub(super) fn of_write(
             add(LossKind::Torn, end..range.end);
         }
     }
-    let kind = if is_append && model.append_holes {
-        add(LossKind::Hole, range.clone());
-        LossKind::Hole
-    } else {
-        changed.retain(|start| *start < length);
-        LossKind::Torn
+    let unit = |offset: u64| model.unit_at(offset, length);
+    let starts = changed.iter().map(|it| unit(*it).start.max(range.start)).dedup().collect_vec();
+    let tears = |starts: &[u64]| {
+        let cuts = first_middle_last(starts.get(1..).unwrap_or_default());
+        let middle = (starts.len() > 2).then(|| unit(starts[starts.len() / 2]));
+        cuts.into_iter()
+            .flat_map(|cut| [cut..range.end, range.start..cut])
+            .chain(middle)
+            .collect_vec()
     };
-    for cut in first_middle_last(changed.get(1..).unwrap_or_default()) {
-        add(kind, cut..range.end);
-        add(kind, range.start..cut);
+    if !(is_append && model.append_holes) {
+        for bytes in tears(&starts[..starts.partition_point(|start| *start < length)]) {
+            add(LossKind::Torn, bytes);
+        }
     }
-    if changed.len() > 2 {
-        let middle = changed[changed.len() / 2];
-        add(kind, middle..middle + SECTOR_BYTES);
+    if is_append && model.has_holes() {
+        add(LossKind::Hole, range.clone());
+        for bytes in tears(&starts) {
+            add(LossKind::Hole, bytes);
+        }
+    }
+    if model.version != DiskModel::V1 && range.start / PAGE_BYTES > length / PAGE_BYTES {
+        // The writeback of an earlier page can take the length into the gap before this write.
+        add(LossKind::Torn, (length + 1).next_multiple_of(PAGE_BYTES)..range.end);
+    }
+    losses
+}
+
+/// Lists the losses of a change of length. A truncation also zeroes the rest of its last block in the page cache.
+pub(super) fn of_resize(operation: usize, old: u64, new: u64, model: Model) -> Vec<Loss> {
+    let mut losses = vec![Loss::whole(operation)];
+    let bytes = new..old.min(new.next_multiple_of(PAGE_BYTES));
+    if model.version != DiskModel::V1 && !bytes.is_empty() {
+        losses.push(Loss { operation, kind: LossKind::Torn, bytes: 0..0 });
+        losses.extend(model.posix.then_some(Loss { operation, kind: LossKind::Hole, bytes }));
     }
     losses
 }
@@ -191,10 +228,10 @@ impl CrashPoint<'_> {
             let overlaps = own.start < needed.end && needed.start < own.end;
             if write.file == survivor.file
                 && write.operation <= survivor.operation
-                && (overlaps || needs_appends && write.is_append)
+                && (overlaps || needs_appends && write.is_append())
             {
                 needed = needed.start.min(own.start)..needed.end.max(own.end);
-                needs_appends |= write.is_append;
+                needs_appends |= write.is_append();
             } else if write.operation != survivor.operation {
                 losses.push(Loss::whole(write.operation));
             }
@@ -223,7 +260,7 @@ impl CrashPoint<'_> {
         let count = self.losable().count() as u32;
         let (expected, mut losses) =
             (if rng.random() { 2 } else { rng.random_range(1..=count.max(1)) }, Vec::new());
-        for Pending { operation, range, losses: single, .. } in self.losable() {
+        for Pending { operation, range, old_length, losses: single, .. } in self.losable() {
             if rng.random_range(0..=count) >= expected {
                 continue;
             }
@@ -234,8 +271,8 @@ impl CrashPoint<'_> {
             for _ in 0..rng.random_range(1..=3_u32) {
                 let sector =
                     rng.random_range(range.start / SECTOR_BYTES..range.end.div_ceil(SECTOR_BYTES));
-                let bytes = range.start.max(sector * SECTOR_BYTES)
-                    ..range.end.min((sector + 1) * SECTOR_BYTES);
+                let unit = self.model.unit_at(sector * SECTOR_BYTES, *old_length);
+                let bytes = range.start.max(unit.start)..range.end.min(unit.end);
                 let is_hole =
                     single.iter().any(|it| it.kind == LossKind::Hole) && rng.random_ratio(3, 4);
                 let kind = if is_hole { LossKind::Hole } else { LossKind::Torn };

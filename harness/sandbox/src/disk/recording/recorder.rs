@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use super::stacks::StackCollector;
 use super::{BYTES, Call, Caller, Effect, InitialData, OPERATIONS, Operation, StackRequest};
+use crate::disk::DiskModel;
 
 /// Each operation also counts with this size against the limit, because a replay keeps it in memory.
 const OPERATION_BYTES: u64 = 1024;
@@ -34,6 +35,8 @@ pub struct RecorderOptions {
     pub stacks: Vec<StackRequest>,
     /// Whether to note the files outside the disk that are opened for writing. It slows each such call down.
     pub watches_outside: bool,
+    /// Decides how far each fsync commits the journal.
+    pub disk_model: DiskModel,
 }
 
 impl RecorderOptions {
@@ -47,6 +50,7 @@ impl RecorderOptions {
             failing_fsync: None,
             stacks: Vec::new(),
             watches_outside: false,
+            disk_model: DiskModel::default(),
         }
     }
 }

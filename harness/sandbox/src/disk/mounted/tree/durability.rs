@@ -15,7 +15,6 @@ use rand::{Rng, RngExt};
 use vfs::VfsFile;
 
 use super::{Call, Id, Open, ROOT, State, Tree, limits, locked};
-use crate::disk::FileOperation;
 use crate::disk::book::{Fate, What};
 use crate::disk::faulty_file::Changes;
 use crate::disk::orders::Operation;
@@ -23,6 +22,7 @@ use crate::disk::power::Outage;
 use crate::disk::power_loss::{LossReport, restore_file};
 use crate::disk::recording::{Effect, Recorder};
 use crate::disk::survival::{PAGE_BYTES, Remains};
+use crate::disk::{DiskModel, FileOperation};
 
 const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
     to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
@@ -43,6 +43,10 @@ pub(in super::super) struct SyncStart {
 }
 
 impl Tree {
+    pub(in super::super) fn set_model(&self, model: DiskModel) {
+        self.state().model = model;
+    }
+
     /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
     /// written nothing, and one that fails after its first page is short.
     pub(in super::super) fn write(
@@ -66,8 +70,13 @@ impl Tree {
         file.write(data, offset)?;
         self.record_write(number, file.id(), offset, data);
         let mut state = self.state();
+        let model = state.model;
         let inode = state.inode(file.id())?;
-        inode.journal(self.shared.ledger.next(), end > length.min(inode.allocated_bytes));
+        let allocates = end > length.min(inode.allocated_bytes);
+        // An overwrite changes only the times, and not even those within one tick of the kernel's clock.
+        if allocates || model == DiskModel::V1 {
+            inode.journal(self.shared.ledger.next(), allocates);
+        }
         inode.allocated_bytes = inode.allocated_bytes.max(end.next_multiple_of(PAGE_BYTES));
         inode.has_buffered_writes |= !is_synchronous;
         let is_widened = is_synchronous && inode.has_buffered_writes;
@@ -241,7 +250,8 @@ impl Tree {
                     change.fate = Fate::Pending;
                 }
             }
-            let bytes = restore_file(changes, &self.content(id), journal_end, remains, rng)?;
+            let bytes =
+                restore_file(changes, &self.content(id), journal_end, state.model, remains, rng)?;
             lost.note_content(&state.path(id, None), bytes);
         }
         state.removed = state.inodes.keys().copied().collect();

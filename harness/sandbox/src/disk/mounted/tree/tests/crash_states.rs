@@ -28,7 +28,7 @@ fn states(remains: Remains, script: impl Fn(&Tree, Id)) -> BTreeSet<Files> {
         tree.remove(ROOT, name.as_ref()).unwrap();
         files
     };
-    (0..200).map(state).collect()
+    (0..400).map(state).collect()
 }
 
 /// Creates a durable file, without waiting for the host's disk.
@@ -49,7 +49,9 @@ fn rename(tree: &Tree, directory: Id, from: &str, to: &str) {
 }
 
 fn describe(states: &BTreeSet<Files>) -> Vec<String> {
-    let file = |(name, bytes): (&String, &Vec<u8>)| format!("{name}={}", bytes.escape_ascii());
+    let file = |(name, bytes): (&String, &Vec<u8>)| {
+        format!("{name}={}", bytes.escape_ascii()).replace("\\x00", "0")
+    };
     states.iter().map(|files| itertools::join(files.iter().map(file), " ")).collect()
 }
 
@@ -74,8 +76,19 @@ fn sectors_survive_independently() {
 }
 
 #[test]
-fn appends_end_at_a_write_or_a_page_and_have_holes_only_on_request() {
+fn an_append_can_read_as_zeros_but_its_new_block_is_not_torn() {
+    let states = states(Remains::Ordered, |tree, directory| {
+        write(tree, &durable(tree, directory, "f", &[1; 4000]), 4000, &[2; 1096]);
+    });
+    let logs: Vec<_> = states.into_iter().flat_map(Files::into_values).collect();
+    assert!(logs.iter().any(|log| log[4000..] == [0; 1096]));
+    assert!(logs.iter().all(|log| log.iter().skip(4096).all(|it| *it == log[4096])));
+}
+
+#[test]
+fn under_v1_appends_end_at_a_write_or_a_page_and_have_holes_only_on_request() {
     let append = |tree: &Tree, directory| {
+        tree.set_model(DiskModel::V1);
         let file = durable(tree, directory, "f", &[1; 100]);
         for offset in [100, 2100, 4100] {
             write(tree, &file, offset, &[1; 2000]);
@@ -93,13 +106,16 @@ fn a_file_that_is_replaced_without_an_fsync_may_be_empty() {
         write(tree, &create(tree, directory, "g"), 0, b"new");
         rename(tree, directory, "g", "f");
     });
-    assert_eq!(describe(&by_rename), ["f=", "f=new", "f=old", "f=old g=", "f=old g=new"]);
+    assert_eq!(
+        describe(&by_rename),
+        ["f=", "f=000", "f=new", "f=old", "f=old g=", "f=old g=000", "f=old g=new"]
+    );
     let in_place = states(Remains::Ordered, |tree, directory| {
         let file = durable(tree, directory, "f", b"older");
         tree.truncate(&file, 0).unwrap();
         write(tree, &file, 0, b"new");
     });
-    assert_eq!(describe(&in_place), ["f=", "f=new", "f=older"]);
+    assert_eq!(describe(&in_place), ["f=", "f=000", "f=new", "f=older"]);
 }
 
 #[test]
@@ -110,7 +126,7 @@ fn names_and_lengths_survive_in_one_order() {
         rename(tree, directory, "f", "g");
         write(tree, &file, 1, b"c");
     });
-    assert_eq!(describe(&states), ["f=a", "f=ab", "g=a", "g=ac"]);
+    assert_eq!(describe(&states), ["f=a", "f=a0", "f=ab", "f=ac", "g=a", "g=a0", "g=ac"]);
 }
 
 #[test]
@@ -160,7 +176,7 @@ fn an_fsync_commits_names_only_up_to_the_last_change_of_its_inode() {
     assert!(keeps_rename(&|tree, renamed, _| tree.sync(renamed, false)));
     assert!(!keeps_rename(&|tree, renamed, _| tree.sync(renamed, true)));
     assert!(!keeps_rename(&|tree, _, other| tree.sync(other, false)));
-    for (offset, is_data_only, expected) in [(0, true, false), (0, false, true), (1, true, true)] {
+    for (offset, is_data_only, expected) in [(0, true, false), (0, false, false), (1, true, true)] {
         let kept = keeps_rename(&|tree, _, other| {
             write(tree, other, offset, b"y");
             tree.sync(other, is_data_only)

@@ -50,7 +50,7 @@ fn byte(step: usize) -> u8 {
     step as u8 + 2
 }
 
-fn run_script(seed: u64) -> Script {
+fn run_script(seed: u64, version: DiskModel) -> Script {
     let scratch = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
     let path = |name: &str| scratch.path().join(name);
     fs::create_dir(path("data")).unwrap();
@@ -62,6 +62,7 @@ fn run_script(seed: u64) -> Script {
         Recorder::create(RecorderOptions::new(path("recording")), Box::new(|| 0)).unwrap(),
     )
     .unwrap();
+    tree.set_model(version);
     let first_names = ["a", "b"].map(|it| (it, find(&tree, it).unwrap())).into();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let steps = (0..5).map(|index| run_step(&tree, index, &mut rng)).collect();
@@ -135,11 +136,30 @@ impl Script {
         self.steps[step..].iter().any(|it| matches!(it, Step::Fsync(synced) if *synced == inode))
     }
 
+    /// Whether an fsync of `inode` commits the journal up to `step`. Since v2, an overwrite is not in the journal.
+    fn is_journaled_for(&self, step: usize, inode: Id, model: Model) -> bool {
+        let mut length = if self.first_names.values().contains(&inode) { LENGTH } else { 0 };
+        let mut allocated = length;
+        let mut is_metadata = false;
+        for earlier in self.steps[..=step].iter().filter(|it| it.changes(inode)) {
+            is_metadata = true;
+            if let Step::Write { range, .. } = earlier {
+                is_metadata = range.end > length.min(allocated);
+                length = length.max(range.end);
+                allocated = allocated.max(range.end.next_multiple_of(4096));
+            } else if let Step::Resize { length: new, .. } = *earlier {
+                length = new;
+                allocated = allocated.min(new.next_multiple_of(4096));
+            }
+        }
+        self.steps[step].changes(inode) && (is_metadata || model.version == DiskModel::V1)
+    }
+
     fn is_metadata_durable(&self, step: usize, model: Model) -> bool {
         match self.steps[step] {
             Step::Resize { file, .. } if model.posix => self.is_synced(step, file),
             _ if model.posix => self.is_synced(step, ROOT),
-            _ => (step..self.steps.len()).any(|at| matches!(self.steps[at], Step::Fsync(inode) if self.steps[step..at].iter().any(|it| it.changes(inode)))),
+            _ => (step..self.steps.len()).any(|at| matches!(self.steps[at], Step::Fsync(inode) if (step..at).any(|it| self.is_journaled_for(it, inode, model)))),
         }
     }
 
@@ -184,29 +204,36 @@ impl Script {
             if self.first_names.values().contains(&file) { vec![1; LENGTH] } else { Vec::new() };
         // Each length with the number of steps that it covers, and each part of a write with whether it appends.
         let (mut lengths, mut parts) = (vec![(0, first.len())], Vec::new());
-        let (mut cached, mut is_journaled, mut is_hidden) = (first.len(), true, false);
+        let (mut cached, mut is_journaled, mut freed) = (first.len(), true, usize::MAX);
+        let is_v1 = model.version == DiskModel::V1;
         for (index, step) in self.steps.iter().enumerate() {
             is_journaled &= model.posix || !lost.contains(&index);
             match step {
                 Step::Resize { length, .. } if step.changes(file) => {
                     is_journaled &= !lost.contains(&index);
-                    is_hidden |= !is_journaled && *length < cached;
+                    let bytes = *length..length.next_multiple_of(4096);
+                    if *length < cached && !is_journaled {
+                        freed = freed.min(if is_v1 { 0 } else { bytes.end });
+                    }
+                    if *length < cached.min(freed).min(bytes.end) && !is_v1 {
+                        parts.push(Part { step: index, bytes, old_length: usize::MAX });
+                    }
                     cached = *length;
                     if is_journaled {
                         lengths = vec![(index + 1, cached)];
                     }
                 }
-                Step::Write { range, .. } if step.changes(file) && !is_hidden => {
+                Step::Write { range, .. } if step.changes(file) => {
                     let sectors = (range.start / 512..range.end.div_ceil(512))
                         .map(|it| range.start.max(it * 512)..range.end.min(it * 512 + 512));
-                    parts.extend(sectors.map(|bytes| Part {
+                    parts.extend(sectors.filter(|it| it.start < freed).map(|bytes| Part {
                         step: index,
-                        is_append: bytes.end > cached,
+                        old_length: cached,
                         bytes,
                     }));
                     if range.end > cached && is_journaled {
                         lengths.extend(
-                            (cached.max(range.start) + 1..range.end)
+                            (cached.max(if is_v1 { range.start } else { 0 }) + 1..range.end)
                                 .contains(&4096)
                                 .then_some((index + 1, 4096)),
                         );
@@ -225,33 +252,49 @@ impl Script {
         for (choice, &(covered, length)) in
             prefixes.multi_cartesian_product().cartesian_product(&lengths)
         {
+            let written =
+                choice.iter().flat_map(|(written, _)| written.iter().copied()).collect_vec();
             let is_required = |it: &&Part| {
                 self.is_synced(it.step, file)
-                    || !model.append_holes && it.is_append && it.step < covered
+                    || is_v1
+                        && !model.append_holes
+                        && it.bytes.end > it.old_length
+                        && it.step < covered
+                    || !is_v1
+                        && !model.append_holes
+                        && written.iter().any(|other| it.allocates_for(other))
             };
             if !choice.iter().flat_map(|(_, missing)| *missing).any(is_required) {
-                let written =
-                    choice.iter().flat_map(|(written, _)| written.iter().copied()).collect_vec();
-                contents.insert(self.build(first.clone(), file, &written, lost)[..length].to_vec());
+                contents.insert(
+                    self.build(first.clone(), file, &written, lost, model)[..length].to_vec(),
+                );
             }
         }
         contents
     }
 
-    fn build(&self, mut content: Vec<u8>, file: Id, written: &[&Part], lost: &[usize]) -> Vec<u8> {
+    fn build(
+        &self,
+        mut content: Vec<u8>,
+        file: Id,
+        written: &[&Part],
+        lost: &[usize],
+        model: Model,
+    ) -> Vec<u8> {
         static ZEROS: [u8; 5120] = [0; _];
         content.extend_from_slice(&ZEROS[content.len()..]);
-        for (index, step) in self
-            .steps
-            .iter()
-            .enumerate()
-            .filter(|(index, it)| it.changes(file) && !lost.contains(index))
-        {
-            if let Step::Resize { length, .. } = *step {
-                content[length..].copy_from_slice(&ZEROS[length..]);
+        for (index, step) in self.steps.iter().enumerate().filter(|(_, it)| it.changes(file)) {
+            if let Step::Resize { length, .. } = *step
+                && !lost.contains(&index)
+            {
+                let keeps_block = model.posix && model.version != DiskModel::V1;
+                let start =
+                    if keeps_block { length.next_multiple_of(4096).min(5120) } else { length };
+                content[start..].copy_from_slice(&ZEROS[start..]);
             }
+            let byte = if matches!(step, Step::Write { .. }) { byte(index) } else { 0 };
             for part in written.iter().filter(|it| it.step == index) {
-                content[part.bytes.clone()].copy_from_slice(&vec![byte(index); part.bytes.len()]);
+                content[part.bytes.clone()].copy_from_slice(&vec![byte; part.bytes.len()]);
             }
         }
         content
@@ -283,7 +326,11 @@ impl Script {
             self.recording.operations.iter().enumerate().filter(|(_, it)| it.shape().is_some())
         {
             losses.push(Loss::whole(operation));
-            let Some(range) = recorded.written() else { continue };
+            let Some(range) = recorded.written() else {
+                losses.push(Loss { operation, kind: LossKind::Torn, bytes: 0..0 });
+                losses.push(Loss { operation, kind: LossKind::Hole, bytes: 3584..4096 });
+                continue;
+            };
             let edges = OFFSETS
                 .iter()
                 .chain(&[3584, 4096, 4608])
@@ -303,7 +350,18 @@ impl Script {
 struct Part {
     step: usize,
     bytes: Range<usize>,
-    is_append: bool,
+    /// The length of the file before the write.
+    old_length: usize,
+}
+
+impl Part {
+    /// Whether it is the first write to a new block, without which `other` cannot survive.
+    fn allocates_for(&self, other: &Part) -> bool {
+        let block = self.bytes.start / 4096;
+        block * 4096 >= self.old_length
+            && other.bytes.start / 4096 == block
+            && other.step >= self.step
+    }
 }
 
 /// Returns one set for each state that combinations of `smallest` can reach.
@@ -335,8 +393,9 @@ fn show<'a>(states: impl Iterator<Item = &'a Files>) -> Vec<String> {
 
 fn compare_with_the_model(seeds: Range<u64>) {
     for seed in seeds {
-        let (script, mut rng) = (run_script(seed), ChaCha8Rng::seed_from_u64(seed));
-        let model = Model { posix: seed % 2 == 1, append_holes: seed % 4 > 1 };
+        let version = if seed % 3 == 0 { DiskModel::V1 } else { DiskModel::V2 };
+        let (script, mut rng) = (run_script(seed, version), ChaCha8Rng::seed_from_u64(seed));
+        let model = Model { posix: seed % 2 == 1, append_holes: seed % 4 > 1, version };
         let point =
             CrashPoint::at(&script.recording, model, script.recording.operations.len()).unwrap();
         let (allowed, context) =
@@ -377,7 +436,7 @@ fn the_built_states_are_those_that_the_model_allows() {
 #[test]
 #[ignore = "slow tier"]
 fn the_built_states_of_many_scripts_are_those_that_the_model_allows() {
-    compare_with_the_model(40..600);
+    compare_with_the_model(40..900);
 }
 
 #[test]
