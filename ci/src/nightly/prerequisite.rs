@@ -27,6 +27,10 @@ impl Prerequisite {
         probe: "command -v etcd && test -x /usr/sbin/sshd",
         description: "etcd and sshd (`.ci/install DIR && . DIR/env`)",
     };
+    pub(super) const LOOP_IMAGES: Self = Self {
+        probe: "test -w /dev/loop-control && test -x /sbin/mkfs.ext4 && test -x /sbin/mkfs.xfs",
+        description: "root, loop devices, e2fsprogs and xfsprogs",
+    };
     /// The prerequisites of `.ci/old-releases`.
     pub(super) const OLD_RELEASES: &[Self] = &[
         Self::NAMESPACES,

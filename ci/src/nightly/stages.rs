@@ -35,6 +35,12 @@ pub(super) const STAGES: &[Stage] = &[
         run: record_runs,
     },
     Stage {
+        name: "disk-model",
+        about: "500 power losses each on real ext4 and XFS, against the disk model; filters: ext4, xfs",
+        prerequisites: &[Prerequisite::LOOP_IMAGES],
+        run: compare_disk_model,
+    },
+    Stage {
         name: "semver",
         about: "`cargo ci semver`; filters: crates, baselines",
         prerequisites: &[Prerequisite::SEMVER_CHECKS],
@@ -107,6 +113,7 @@ struct Size {
 
 const SEEDS: Size = Size { variable: "SCHISM_TEST_SEEDS", short: 1_000, full: 10_000 };
 const KILLS: Size = Size { variable: "SCHISM_TEST_KILLS", short: 8, full: 100 };
+const CUT_OFFS: Size = Size { variable: "SCHISM_TEST_CUT_OFFS", short: 50, full: 500 };
 const FUZZ_SECONDS: Size = Size { variable: "SCHISM_TEST_FUZZ_SECONDS", short: 10, full: 600 };
 
 impl Size {
@@ -141,6 +148,15 @@ fn record_runs(job: &Job<'_>) -> Result<()> {
     // A guest keeps a CPU busy.
     let threads = format!("--test-threads={}", std::thread::available_parallelism()?);
     run(test_command(job, "--release --test system", &filter)?.arg(threads))
+}
+
+fn compare_disk_model(job: &Job<'_>) -> Result<()> {
+    run_each(&matching(&["ext4", "xfs"], &job.filters)?, |file_system| {
+        let test = format!("every_state_that_{file_system}_leaves");
+        run(test_command(job, "--test system", &test)?
+            .arg("--nocapture")
+            .env(CUT_OFFS.variable, CUT_OFFS.choose(job)))
+    })
 }
 
 /// Builds test binaries, and returns the command that runs their tests of both tiers.
