@@ -101,9 +101,16 @@ impl Crash<'_> {
     }
 
     /// Returns the title of an earlier crash that leaves this state without losing anything, if there is one.
-    /// Whichever worker reaches a state first names it.
+    /// Whichever worker reaches a state first names it. A hole in a write that something has overtaken is a form of
+    /// its loss, because the same sync prevents both.
     pub(super) fn equivalent_title(&self) -> Option<String> {
         let operations = &self.point.recording.operations;
+        if let [Loss { operation, kind: LossKind::Hole, .. }] = *self.losses {
+            let lost = &operations[operation];
+            let is_overtaken =
+                self.survivor().is_some() || operations[self.point.index].position > lost.position;
+            return lost.shape().filter(|_| is_overtaken).map(|it| format!("lost `{it}`"));
+        }
         let first = *self.state.lost.keys().next()?;
         let is_prefix = self.state.lost.values().all(|it| matches!(it, LossKind::Whole))
             && !(first..self.point.index).any(|it| self.is_surviving_change(it))

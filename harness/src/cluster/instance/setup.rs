@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use nix::unistd::{AccessFlags, access};
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
-use sandbox::disk::recording::RecorderOptions;
+use sandbox::disk::recording::{Recorder, RecorderOptions};
 use sandbox::disk::{DataDirectory, DiskModel};
 use sandbox::image::Rootfs;
 use sandbox::process::Start;
@@ -113,9 +113,10 @@ impl Instance {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                instance.control_from_outside(&program, port, records_disk)?;
+                let model = disk_model.unwrap_or(DiskModel::V1);
+                instance.control_from_outside(&program, port, records_disk.then_some(model))?;
                 if let Some(disk) = instance.data.mounted() {
-                    disk.set_model(disk_model.unwrap_or(DiskModel::V1));
+                    disk.set_model(model);
                 }
             }
         }
@@ -169,7 +170,7 @@ impl Instance {
         &mut self,
         program: &Path,
         port: u16,
-        records_disk: bool,
+        recorded_model: Option<DiskModel>,
     ) -> Result<()> {
         if let Some(clock) = &self.clock {
             let others = match &self.rootfs {
@@ -184,11 +185,18 @@ impl Instance {
             }
             self.vdso = Some(VdsoClock::new(port));
         }
-        if records_disk {
-            return self.data.record(
-                RecorderOptions::new(self.home.join("disk-faults/recording")),
-                Box::new(|| 0),
-            );
+        if let Some(model) = recorded_model {
+            let orders = self.home.join("disk-faults");
+            let options = RecorderOptions::new(orders.join("recording"));
+            if model == DiskModel::V1 {
+                // These plans count operations and states as FUSE alone shows them.
+                let recorder = Recorder::create(options, Box::new(|| 0))?;
+                return self
+                    .data
+                    .mount(&orders, Some(recorder))
+                    .context("a recording needs /dev/fuse");
+            }
+            return self.data.record(options, Box::new(|| 0));
         }
         let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders, None));
         mounted.context("disk faults need /dev/fuse, for a file system that tracks what was synced")
