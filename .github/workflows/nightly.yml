@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [cases, simulation, kills, recording, semver, mutants, fuzz, peers, targets, findings]
+        stage: [cases, simulation, kills, recording, disk-model, semver, mutants, fuzz, peers, targets, findings]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.
@@ -29,7 +29,7 @@ jobs:
           # The API check reads earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev python3-pip
+      - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev python3-pip xfsprogs
       - uses: mamba-org/setup-micromamba@v2
       - if: matrix.stage == 'kills' || matrix.stage == 'recording'
         run: bash .ci/install /tmp/tools && echo BASH_ENV=/tmp/tools/env >>"$GITHUB_ENV"

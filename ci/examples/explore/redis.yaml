@@ -4,7 +4,14 @@ cluster:
   nodes: 1
   target:
     like: redis
-    start: ["{{program}}", "{{home}}/redis.conf"]
+    # A power loss can leave zeros at the end of the log, on which Redis asks for this repair.
+    start:
+      - sh
+      - -c
+      - |
+        server=$(command -v {{program|quote}})
+        echo y | "${server%server}check-aof" --fix {{data|quote}}/appendonlydir/appendonly.aof.manifest
+        exec "$server" {{home|quote}}/redis.conf
     actions:
       rewrite: [sh, -c, "redis-cli -e -h {{ip}} BGREWRITEAOF && sleep 0.3"]
       save: [redis-cli, -e, -h, "{{ip}}", SAVE]

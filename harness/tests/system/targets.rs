@@ -126,7 +126,7 @@ import os, socketserver, sys, threading
 address, path = sys.argv[1:3]
 values, lock, log = {}, threading.Lock(), open(path, "ab+")
 log.seek(0)
-lines = log.read().decode().split("\n")[:-1]  # the last one may be torn
+lines = log.read().decode().split("\0")[0].split("\n")[:-1]  # the last one may be torn, or zeros
 log.truncate(sum(len(line) + 1 for line in lines))
 values.update(line.split() for line in lines)
 

@@ -103,13 +103,15 @@ exec etcd --name $HOSTNAME --data-dir /data/etcd --strict-reconfig-check=false \
 fn one_service_gets_recorded_crash_states() {
     require::fuse();
     let services = "
-  db: { image: shell.tar, entrypoint: redis-server /redis.conf, restart: always, volumes: [./redis.conf:/redis.conf:ro, /data] }";
+  db: { image: shell.tar, entrypoint: sh /entry, restart: always, volumes: [./entry:/entry:ro, ./redis.conf:/redis.conf:ro, /data] }";
     let suite = "
 suite: test
 cluster: { settle: true, target: { compose: compose.yaml, client: redis, port: 6379 } }
 workloads: [{ workload: { set: {} }, clients: 1, rate: 20, timeout: 20s }]
 phases: { warm-up: 100ms, faults: 1s, recovery: 0s, quiesce: 30s }";
-    let here = project(&["redis-server"], services, suite).0;
+    let here = project(&["redis-server", "redis-check-aof"], services, suite).0;
+    // Redis does not start on a log that ends in zeros.
+    here.write("entry", "echo y | redis-check-aof --fix /data/appendonlydir/*.manifest; exec redis-server /redis.conf");
     for (fsync, verdict) in [("no", 1), ("always", 0)] {
         let config =
             format!("protected-mode no\ndir /data\nsave ''\nappendonly yes\nappendfsync {fsync}\n");

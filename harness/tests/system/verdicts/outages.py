@@ -29,7 +29,10 @@ if "needs-config" in habits:
     if life == "first":
         config.write_text("x" * 100_000)
     assert config.read_text() == "x" * 100_000
-lines = [] if "forgets" in habits else log_path.read_text().split("\n")[:-1]
+# A power loss can leave a torn line, or zeros in its place.
+lines = [] if "forgets" in habits else log_path.read_text().split("\0")[0].split("\n")[:-1]
+if (length := sum(len(line) + 1 for line in lines)) < log_path.stat().st_size:
+    log.truncate(length)
 values = dict(json.loads(line) for line in lines)
 mutex, first_request = threading.Lock(), []
 seen: set[str] = set()

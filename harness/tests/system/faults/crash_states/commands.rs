@@ -114,11 +114,36 @@ fn a_missing_directory_fsync_fails_only_under_posix() {
 #[ignore = "slow tier"]
 fn holes_and_losses_follow_the_options() {
     let test = json!({"setup": ": > log", "workload": APPEND, "check": format!("tr -d '\\0' < log | cmp - log; {HAS_ALL}")});
-    run(test.clone(), "", 0);
-    cause(&run(test, "--append-holes", 1), "hole in `write log`");
+    let report = find(
+        &json!({"setup": ": > log", "workload": APPEND, "check": format!(": accept; {HAS_ALL}")}),
+        "",
+        ": accept",
+        "! od -An -tx1 log | grep -q 00 || exit 1",
+    );
+    assert_eq!(cause(&report, "hole in `write log`")["file_systems"], json!(["ext4"]));
+    run(test.clone(), "--disk-model v1", 0);
+    cause(&run(test, "--disk-model v1 --append-holes", 1), "hole in `write log`");
+    let one_block = json!({"setup": "seq 400 > all; : > log", "workload": "dd if=all of=log bs=4k conv=notrunc", "check": "grep -q 1 all; ! grep -qa 1 log || cmp all log"});
+    run(one_block.clone(), "", 0);
+    assert_eq!(cause(&run(one_block, "--append-holes", 1), "hole in")["file_systems"], json!([]));
     let report =
         run(json!({"workload": APPEND.replace("sync log;", ""), "check": HAS_ALL}), "--by kill", 0);
     assert_has(&report["not_checked"].to_string(), "a kill loses no write");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_cause_names_its_file_systems_and_auto_da_alloc() {
+    let test = json!({"setup": "echo 0 > log", "workload": REPLACE, "check": "grep -q [01] log"});
+    let report = find(&test, "", "sync new;", "");
+    let lost = cause(&report, "lost `write new`");
+    assert_eq!(lost["file_systems"], json!(["xfs"]));
+    assert_has(&lost["model"].to_string(), "auto_da_alloc");
+    let test = json!({"setup": "echo 123 > log", "workload": "truncate -s 1 log", "check": "grep -qax -e 1 -e 123 log"});
+    assert_eq!(
+        cause(&run(test, "", 1), "torn `resize log`")["file_systems"],
+        json!(["ext4", "xfs"])
+    );
 }
 
 #[test]
@@ -128,7 +153,9 @@ fn the_repair_of_a_torn_state_is_crashed_and_followed_by_a_write() {
         "sync new; mv new log",
         "for n in 1 2; do printf $n >> log; echo >> log; sync log; echo $n; done",
     );
-    let check = format!("if [ $(tail -c1 log) ]; then sed '$d' log > new; {safe}; fi; {HAS_ALL}");
+    let check = format!(
+        "if [ $(tail -c1 log | tr '\\0' x) ]; then sed '$d' log > new; {safe}; fi; {HAS_ALL}"
+    );
     let test = json!({"setup": ": > log", "workload": workload, "check": check, "write": "echo 3 >> log; sync log; echo 3"});
     cause(&find(&test, "", "sync log; echo 3", "echo 3"), "lost `write log`");
     assert!(

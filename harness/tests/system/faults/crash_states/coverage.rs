@@ -40,7 +40,7 @@ fn a_write_that_follows_a_repair_loses_power() {
     let test = json!({
         "setup": ": > log",
         "workload": format!("echo 1 > lock; sync .; {APPEND}; rm lock; sync ."),
-        "write": "echo 3 >> log; if [ -e lock -a ! -s lock ]; then sync ./log; else sync log; fi; echo 3",
+        "write": "printf '\\n3\\n' >> log; if [ -e lock -a ! -s lock ]; then sync ./log; else sync log; fi; echo 3",
         "check": HAS_ALL,
     });
     let report = find(&test, "", "sync ./log", ":");

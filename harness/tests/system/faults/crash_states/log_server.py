@@ -10,14 +10,25 @@ import threading
 
 ip, data, *habits = sys.argv[1:]
 os.chdir(data)
+# The first record is durable from the start, so zeros there are corruption and no unsynced append.
+HEADER = -1000
 with open("log", "a+b") as old:
     old.seek(0)
-    content = old.read()
-whole = content[: len(content) // 8 * 8]
+    content = old.read() or struct.pack("ii", HEADER, ~HEADER)
+end = 8
+while end + 8 <= len(content) and any(content[end + 4 : end + 8]):
+    end += 8
+whole = content[:end]
 elements = []
 for element, complement in struct.iter_unpack("ii", whole):
     assert "no-checksum" in habits or element == ~complement, "the log is corrupted"
     elements += [element, ~complement]
+
+for number in range(100 if "rejects-zeros" in habits else 0):
+    with open(f"starts-{number}", "a+b") as starts:
+        starts.seek(0)
+        assert b"\0" not in starts.read(), "a file has zeros"
+        starts.write(b"x")
 
 # After a failed fsync, the page cache may hold records that the disk lacks. So the log is written again.
 log = os.open("new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
@@ -47,7 +58,7 @@ def serve(connection):
         with lock:
             if request["type"] == "add":
                 add(request["value"])
-            reply = {} if request["type"] == "add" else {"value": sorted(set(elements))}
+            reply = {} if request["type"] == "add" else {"value": sorted(set(elements) - {HEADER})}
         connection.sendall(json.dumps(reply).encode() + b"\n")
 
 

@@ -14,7 +14,10 @@ for name in sh redis-server redis-cli; do
         case $library in */ld-*) cp --parents "$library" root ;; *) cp "$library" root/bin ;; esac
     done
 done
-echo 'test -d /data/seed && test -z "$OF_THE_MACHINE" && echo "start $HOSTNAME" >>/starts && exec redis-server "$@"' >root/entry
+ln root/bin/redis-server root/bin/redis-check-aof
+# Redis does not start on a log that ends in zeros.
+echo 'echo y | redis-check-aof --fix /data/appendonlydir/appendonly.aof.manifest
+test -d /data/seed && test -z "$OF_THE_MACHINE" && echo "start $HOSTNAME" >>/starts && exec redis-server "$@"' >root/entry
 tar -cf image/layer.tar -C root .
 cd image
 digest() { sha256sum "$1" | cut -c -64; }
