@@ -13,6 +13,7 @@
 //!
 //! Source: Linux, `Documentation/filesystems/fuse.rst`.
 
+mod buffers;
 mod call;
 mod handles;
 mod inode;
@@ -77,6 +78,7 @@ impl MountedDisk {
         let mut tree = Tree::adopt(data, data.with_extension("contents"), orders)?;
         recorder.map_or(Ok(()), |it| tree.record_to(it))?;
         let tree = Arc::new(tree);
+        buffers::map_lazily();
         let mut config = Config::default();
         config.acl = SessionACL::All;
         config.n_threads = Some(THREADS);
