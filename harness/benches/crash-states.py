@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares two builds by their distinct SQLite crash states per CPU second.
 
-Needs a C compiler and SQLite's headers. The CPU time includes the setup, the recording and all processes.
+Needs perf, a C compiler and SQLite's headers. The CPU time includes the setup, the recording and all processes.
 """
 
 import argparse
@@ -48,13 +48,15 @@ def measure(schism: Path, work: Path, commits: int, steps: dict[str, list[str]])
     (work / "test.yaml").write_text(json.dumps(test | steps))
     with tempfile.TemporaryDirectory(dir=work) as runs, open(work / "log", "w") as log:
         options = ["--depth", "1000", "--jobs", "1", "--runs", runs]
-        command = [str(schism), "crash-points", "test.yaml", *options]
+        # Unlike wait4, perf also counts the processes that end with their PID namespace.
+        perf = ["perf", "stat", "-x;", "-e", "task-clock", "-o", "cpu"]
+        command = [*perf, str(schism), "crash-points", "test.yaml", *options]
         process = subprocess.Popen(command, cwd=work, stdout=log, stderr=log)
         _, status, usage = os.wait4(process.pid, 0)
         if status != 0:
             sys.exit((work / "log").read_text())
         report = json.loads(next(Path(runs).glob("*/crash-points.json")).read_text())
-    cpu_seconds = usage.ru_utime + usage.ru_stime
+    cpu_seconds = int((work / "cpu").read_text().strip().splitlines()[-1].split(";")[3]) / 1e9
     return Measurement(report["distinct_states"], cpu_seconds, usage.ru_maxrss * 1024 / 1e6)
 
 
