@@ -15,14 +15,17 @@ use crate::{Check, Outcome, STATE};
 
 /// Less data than this is written again for each state.
 pub(crate) const BYTES_MIN: u64 = 16 << 20;
+/// Recording ends when this many checks in a row were slower than with a copy, as those that read all data are.
+const SLOW_CHECKS_MAX: usize = 4;
 
 pub(crate) struct LargeFiles {
     copy: WorkingCopy,
     recorder: RecorderOptions,
     /// The time of a state whose files were copied again.
-    copy_time: Duration,
-    /// How much time recording has saved over copying. A check that reads all data uses it up.
-    saved_time: Duration,
+    copy_time: Option<Duration>,
+    /// The time of the last check before that.
+    check_time: Duration,
+    slow_checks: usize,
 }
 
 impl LargeFiles {
@@ -30,8 +33,9 @@ impl LargeFiles {
         LargeFiles {
             copy: WorkingCopy::default(),
             recorder,
-            copy_time: Duration::ZERO,
-            saved_time: Duration::ZERO,
+            copy_time: None,
+            check_time: Duration::ZERO,
+            slow_checks: 0,
         }
     }
 
@@ -49,12 +53,12 @@ impl LargeFiles {
             .copy
             .replace(files, &data, &home.join(STATE))
             .context("failed to write a crash state")?;
-        if copied_bytes >= BYTES_MIN && self.copy_time.is_zero() {
-            self.copy_time = start.elapsed();
-            self.saved_time = self.copy_time * 4;
-        }
+        let copy_time = start.elapsed();
+        let is_copied = copied_bytes >= BYTES_MIN;
+        let saves_time =
+            (is_copied || self.copy_time.is_some()) && self.slow_checks < SLOW_CHECKS_MAX;
         // On tmpfs, a store to a memory map may leave the file's times unchanged.
-        if !self.saved_time.is_zero() || statfs(home)?.filesystem_type() == TMPFS_MAGIC {
+        if saves_time || statfs(home)?.filesystem_type() == TMPFS_MAGIC {
             check.recorder.get_or_insert_with(|| self.recorder.clone());
             check.timeout = None;
         }
@@ -62,7 +66,13 @@ impl LargeFiles {
         let outcome = run(check)?;
         if let Some(recorder) = recorder {
             self.copy.track(&files.after(Recording::open(&recorder.directory)?)?, &data)?;
-            self.saved_time = (self.saved_time + self.copy_time).saturating_sub(start.elapsed());
+        }
+        if saves_time {
+            let elapsed = start.elapsed();
+            let is_slow = elapsed > *self.copy_time.get_or_insert(copy_time + self.check_time);
+            self.slow_checks = if is_slow { self.slow_checks + 1 } else { 0 };
+        } else {
+            self.check_time = start.elapsed().saturating_sub(copy_time);
         }
         Ok(outcome)
     }
