@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
-use super::loss::{self, Loss};
+use super::loss::{self, Loss, LossKind};
 use super::{Change, Effect, Id, Recording, Snapshot, split};
 use crate::disk::DiskModel;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
@@ -51,7 +51,7 @@ pub(super) struct Pending {
     pub(super) file: Option<Id>,
     /// The part of a write that is pending. Empty for other changes.
     pub(super) range: Range<u64>,
-    /// Whether it is a change of length that the journal has made durable. It waits for earlier writes.
+    /// Whether it is durable, but waits for earlier changes of its file that are not.
     pub(super) is_committed: bool,
     /// For a write, the length that its file had before.
     pub(super) old_length: u64,
@@ -227,8 +227,9 @@ impl<'r> CrashPoint<'r> {
 
     fn fail_fsync(&mut self, file: Id, end: u64, range: Option<&Range<u64>>) {
         let operations = &self.recording.operations;
-        let is_covered =
-            |it: &mut Pending| it.writes_to(file, range) && operations[it.operation].number < end;
+        let is_covered = |it: &mut Pending| {
+            !it.is_committed && it.writes_to(file, range) && operations[it.operation].number < end
+        };
         for write in self.pending.extract_if(.., is_covered) {
             let pages = split(&write.range, PAGE_BYTES);
             self.unwritten.extend(pages.map(|range| Pending { range, ..write.clone() }));
@@ -261,6 +262,20 @@ impl<'r> CrashPoint<'r> {
                     && change.file == Some(inode)
                     && (change.range.is_empty() || change.writes_to(inode, range));
                 change.is_committed |= is_journaled && change.range.is_empty();
+            }
+        }
+        // The zeros of a truncation can still be lost if they lie outside the range.
+        let is_open = |it: &Pending| {
+            let is_outside = |loss: &Loss| {
+                loss.kind == LossKind::Hole
+                    && range.is_some_and(|synced| !synced.contains(&loss.bytes.start))
+            };
+            it.file == Some(inode) && it.range.is_empty() && it.losses.iter().any(is_outside)
+        };
+        if self.pending.iter().any(is_open) {
+            for (change, is_durable) in self.pending.iter_mut().zip(&mut is_durable) {
+                let is_committed = std::mem::take(is_durable) && !is_open(change);
+                change.is_committed |= is_committed;
             }
         }
         self.make_durable(&is_durable)

@@ -63,14 +63,19 @@ impl CrashPoint<'_> {
             stale_names: BTreeSet::new(),
             files: BTreeMap::new(),
         };
-        let committed = self.pending.iter().filter(|it| it.is_committed);
-        let last_resizes: BTreeMap<Id, usize> =
-            committed.filter_map(|it| Some((it.file?, it.operation))).collect();
-        for change in &self.pending {
+        let durable_lengths: BTreeMap<Id, usize> = self
+            .pending
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.is_committed && (it.range.is_empty() || it.is_append()))
+            .filter_map(|(index, it)| Some((it.file?, index)))
+            .collect();
+        for (index, change) in self.pending.iter().enumerate() {
+            let losses = if change.is_committed { &[] } else { losses };
             let own = &losses[losses.partition_point(|it| it.operation < change.operation)..];
             let own = &own[..own.partition_point(|it| it.operation == change.operation)];
             let is_length_durable =
-                change.file.and_then(|it| last_resizes.get(&it)) >= Some(&change.operation);
+                change.file.and_then(|it| durable_lengths.get(&it)) >= Some(&index);
             match *self.effect(change) {
                 Effect::Write { file, .. } => {
                     builder.write(file, change, own, is_length_durable)?
