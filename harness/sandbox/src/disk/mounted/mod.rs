@@ -43,7 +43,7 @@ pub(super) use call::{Call, Counter, shape};
 pub(super) use names::{Change, Id, Place, apply};
 pub use observer::{Observer, Trace};
 use service::Service;
-use system_calls::{GLOBAL_SYNCS, SystemCalls};
+use system_calls::{GLOBAL_SYNCS, ShortSlice, SystemCalls};
 pub(super) use tree::ROOT;
 use tree::Tree;
 
@@ -97,11 +97,18 @@ impl MountedDisk {
             calls.clone(),
             &data.with_extension("contents"),
         );
-        let (spawner, session) = (Spawner::start()?, fuser::spawn_mount(service, data, &config)?);
+        let spawner = Spawner::start()?;
+        let is_observed = calls.is_some();
+        let _slice = is_observed.then(ShortSlice::request);
+        let session = fuser::spawn_mount(service, data, &config)?;
         let file_calls = calls.as_ref().and_then(|it| it.attach(data).ok());
         let rules = [&GLOBAL_SYNCS[..], file_calls.as_deref().unwrap_or_default()].concat();
         let handler = call_handler(Arc::clone(&tree), calls.clone(), session.notifier());
-        let sees_syncs = spawner.run(move || emulation::intercept(&rules, handler)).is_ok();
+        let intercept = move || {
+            let _slice = is_observed.then(ShortSlice::request);
+            emulation::intercept(&rules, handler)
+        };
+        let sees_syncs = spawner.run(intercept).is_ok();
         if !sees_syncs || file_calls.is_none() {
             tree.note_limit(limits::UNSEEN_CALLS);
         }

@@ -13,6 +13,7 @@
 mod hold;
 mod mount;
 mod open;
+mod time_slice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,6 +27,7 @@ use nix::libc;
 use self::hold::Hold;
 use self::mount::Mount;
 use self::open::OpenCall;
+pub(super) use self::time_slice::ShortSlice;
 use super::limits;
 use super::names::Id;
 use super::tree::{SyncScope, Tree};
@@ -174,9 +176,8 @@ impl SystemCalls {
         for sync in &mut syncs {
             sync.scope.start = start(sync.inode);
         }
-        let mut files = self.mapped_files();
         // A sync must cover its own dirty pages, even if their mapping went unnoticed.
-        files.extend(syncs.iter().map(|it| it.inode));
+        let files: Vec<Id> = syncs.iter().map(|it| it.inode).chain(self.mapped_files()).collect();
         let clean = mount.write_back(&self.tree, &files);
         for sync in &mut syncs {
             if !clean.contains(&sync.inode) && self.tree.is_open(sync.inode) {
@@ -189,10 +190,10 @@ impl SystemCalls {
         self.hold.wait(thread, self.delay(), &self.tree);
     }
 
-    fn mapped_files(&self) -> BTreeSet<Id> {
+    fn mapped_files(&self) -> Vec<Id> {
         let mut state = self.state();
         state.mapped.retain(|it| self.tree.is_open(*it));
-        state.mapped.clone()
+        state.mapped.iter().copied().collect()
     }
 
     fn delay(&self) -> Duration {
@@ -237,7 +238,7 @@ impl SystemCalls {
             scope.start = self.tree.sync_start(inode, is_data_only).ok();
             let mut files = self.mapped_files();
             // The kernel blocks the writeback of a file during its fsync.
-            files.remove(&inode);
+            files.retain(|it| *it != inode);
             if let Some(mount) = self.mount.get() {
                 mount.try_write_back(&self.tree, &files);
             }

@@ -1,10 +1,9 @@
 //! The disk from the kernel's side: which paths and mappings belong to it, and its dirty pages.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -76,13 +75,13 @@ impl Mount {
     }
 
     /// Makes the kernel send the dirty pages of `files`, and returns those for which that has succeeded.
-    pub(super) fn write_back(&self, tree: &Tree, files: &BTreeSet<Id>) -> Vec<Id> {
+    pub(super) fn write_back(&self, tree: &Tree, files: &[Id]) -> Vec<Id> {
         let is_mounted = self.is_mounted.lock().unwrap_or_else(PoisonError::into_inner);
         flush(is_mounted.then_some(self.root.as_path()), tree, files)
     }
 
     /// Writes `files` back from within a FUSE request, unless another writeback may be waiting for that request.
-    pub(super) fn try_write_back(&self, tree: &Tree, files: &BTreeSet<Id>) {
+    pub(super) fn try_write_back(&self, tree: &Tree, files: &[Id]) {
         if let Ok(is_mounted) = self.is_mounted.try_lock() {
             flush(is_mounted.then_some(self.root.as_path()), tree, files);
         }
@@ -90,18 +89,20 @@ impl Mount {
 }
 
 /// Opens and closes each file, because FUSE writes a file back at each close(2) and waits for that.
-fn flush(root: Option<&Path>, tree: &Tree, files: &BTreeSet<Id>) -> Vec<Id> {
-    let mut clean = Vec::new();
+fn flush(root: Option<&Path>, tree: &Tree, files: &[Id]) -> Vec<Id> {
+    let mut clean: Vec<Id> = Vec::new();
     let Some(root) = root.filter(|_| !files.is_empty()) else { return clean };
     let _ = without_descriptors(&mut || {
         for &id in files {
-            let Some(path) = tree.exact_path(id) else { continue };
+            let Some(path) = tree.exact_path(id).filter(|_| !clean.contains(&id)) else { continue };
             let file = File::options()
                 .read(true)
                 .custom_flags(libc::O_NONBLOCK | libc::O_NOFOLLOW)
                 .open(root.join(path));
+            let Ok(file) = file else { continue };
+            let flags = AtFlags::EMPTY_PATH | AtFlags::STATX_DONT_SYNC;
             // The file may have been renamed meanwhile.
-            if file.and_then(|it| it.metadata()).is_ok_and(|it| it.ino() == id) {
+            if statx(&file, "", flags, StatxFlags::INO).is_ok_and(|it| it.stx_ino == id) {
                 clean.push(id);
             }
         }
