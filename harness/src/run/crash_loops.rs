@@ -30,7 +30,8 @@ impl StabilityWatch {
     pub(super) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
-        if supervisor.nemesis.has_seen_crash() || !suite.expects_recovery() {
+        let may_be_valid = !supervisor.nemesis.has_seen_crash() && !suite.workloads.is_empty();
+        if !may_be_valid || !suite.expects_recovery() {
             return Ok(true);
         }
         let mut is_over = true;

@@ -22,13 +22,16 @@ fn restarting(script: &str, faults: &str) -> Value {
     suite
 }
 
-/// Runs `suite` with a driver that creates the file `request`, and with a final command.
+/// Runs `suite` with a driver that creates the file `request` and waits while `busy` exists, and with a final command.
 #[track_caller]
 fn run_with_commands(suite: &Value, eventually: &str, code: i32) -> Workspace {
     require::target(&["python3"]);
     let here = prepare(suite);
     let enter = format!("cd '{}'", here.path("").display());
-    here.script("commands/parallel_driver_request", &format!("{enter}; : >request"));
+    here.script(
+        "commands/parallel_driver_request",
+        &format!("{enter}; : >request; while test -e busy; do sleep 0.05; done"),
+    );
     here.script("commands/eventually_check", &format!("{enter}; {eventually}"));
     here.schism("run suite.yaml --seed 1", code);
     here
@@ -126,7 +129,7 @@ fn a_token_from_setup_reaches_after_start_nodes_and_clients_but_no_artifact() {
 #[ignore = "slow tier"]
 fn a_node_has_not_recovered_until_its_after_start_succeeds() {
     let script =
-        format!(": >up; test -e request && exec sleep 600; {}; exit 3", await_file("request"));
+        format!("rm busy && exec sleep 600; : >busy; : >up; {}; exit 3", await_file("request"));
     let mut suite = restarting(&script, "");
     suite["cluster"]["target"]["after-start"] = shell("mkdir once");
     suite["phases"]["quiesce"] = json!("500ms");
@@ -136,8 +139,10 @@ fn a_node_has_not_recovered_until_its_after_start_succeeds() {
 #[test]
 #[ignore = "slow tier"]
 fn a_node_that_exits_while_its_peer_stays_down_is_not_blamed() {
-    let script =
-        format!("[ {{{{node}}}} = n1 ] && exec sleep 600; {}; exit 3", await_file("request"));
+    let script = format!(
+        "[ {{{{node}}}} = n1 ] && exec sleep 600; mkdir first && : >busy || rm -f busy; {}; exit 3",
+        await_file("request")
+    );
     let mut suite = restarting(&script, "");
     suite["cluster"]["nodes"] = json!(2);
     suite["cluster"]["target"]["ready"]["command"] = json!(["test", "!", "-e", "request"]);
