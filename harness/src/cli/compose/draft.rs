@@ -35,7 +35,7 @@ pub(in crate::cli) fn draft(
             write_random_faults(&mut text, &nodes, &database.nodes, &killable)?;
         }
         Subject::OwnTests => {
-            writeln!(text, "workloads:\n  - {TEMPLATE_LOAD}")?;
+            writeln!(text, "workloads:\n  - {TEMPLATE_LOAD}\n{PHASES}")?;
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
         Subject::UnknownServers { port } => {
@@ -43,7 +43,7 @@ pub(in crate::cli) fn draft(
             if port.is_none() {
                 text += "    port: 7000 # change this to the port on which the servers listen\n";
             }
-            writeln!(text, "workloads:\n  - {REGISTER_LOAD}")?;
+            writeln!(text, "workloads:\n  - {REGISTER_LOAD}\n{PHASES}")?;
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
     }
@@ -80,8 +80,8 @@ workloads:
     rate: {}
     arrivals: closed-loop
     timeout: 10s
-must-recover: true
 phases: {{ warm-up: 2s, faults: {}s, recovery: 2s, quiesce: 60s }}
+must-recover: true
 faults: # each waits until the application has recovered from the previous one",
         flow(&json!(paths)),
         nodes.len(),
@@ -150,6 +150,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
     writeln!(
         text,
         "  - {{ workload: {{ {workload} }}, clients: 6, rate: 50, timeout: 2s }}
+{PHASES}
 must-recover: true # a server that stays down or behind after the faults is a violation
 timeouts: {{ startup: 2m, setup: 2m, command: 20s }}"
     )?;
@@ -166,7 +167,7 @@ fn write_random_faults(
     let selector = |some: &[String]| {
         (some.len() < nodes.len()).then(|| format!("nodes: {}, ", flow(&json!(some))))
     };
-    writeln!(text, "{PHASES}\nfaults: # `schism faults` lists all")?;
+    writeln!(text, "faults: # `schism faults` lists all")?;
     if peers.len() > 1 {
         let links = selector(peers).unwrap_or_else(|| "shapes: [isolate, halves], ".to_owned());
         writeln!(text, "  - partition: {{ {links}every: 6s, lasting: 4s }}")?;
