@@ -152,7 +152,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
         "  - {{ workload: {{ {workload} }}, clients: 6, rate: 50, timeout: 2s }}
 {PHASES}
 must-recover: true # a server that stays down or behind after the faults is a violation
-timeouts: {{ startup: 2m, setup: 2m, command: 20s }}"
+timeouts: {{ startup: 2m, setup: 2m, command: 20s, recovery: 40s }}"
     )?;
     Ok(())
 }
