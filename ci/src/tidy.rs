@@ -162,8 +162,8 @@ fn special_case(name: &str, source: &str) -> Option<String> {
 fn compose_knowledge(name: &str, source: &str) -> Option<String> {
     let folder = name.strip_prefix("harness/src/")?.split('/').next()?;
     let knows_compose = |line: &&str| {
-        // Sweeps have a method of this name.
-        let line = line.replace("compose(", "");
+        // Sweeps have methods of these names.
+        let line = line.replace("compose(", "").replace("compose_predicted(", "");
         let mut words = line.split(|it: char| !it.is_alphanumeric());
         words.any(|it| it == "compose" || it.starts_with("Compose"))
             || [".project()", "::project"].iter().any(|it| line.contains(it))

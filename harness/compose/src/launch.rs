@@ -97,7 +97,7 @@ impl Project {
         Ok(Service {
             kind: container.kind,
             hostname: container.hostname.clone(),
-            hosts: self.hosts(Some(container)),
+            hosts: self.hosts(container),
             options: RunOptions {
                 command,
                 user: container.user.clone(),

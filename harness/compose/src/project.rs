@@ -231,13 +231,13 @@ impl Project {
         self.containers.iter().map(interface).collect()
     }
 
-    /// Returns the names that a container resolves, as lines of `/etc/hosts`. Clients, `None`, are on all networks.
-    pub fn hosts(&self, viewer: Option<&Container>) -> String {
+    /// Returns the names that a container resolves, as lines of `/etc/hosts`.
+    pub(crate) fn hosts(&self, viewer: &Container) -> String {
         let mut lines = String::new();
         for container in &self.containers {
             let mut names = Vec::new();
             for (network, on_network) in &container.names {
-                if viewer.is_none_or(|it| it.names.contains_key(network)) {
+                if viewer.names.contains_key(network) {
                     names.push(on_network.as_str());
                 }
             }
