@@ -154,6 +154,22 @@ fn a_node_that_exits_while_its_peer_stays_down_is_not_blamed() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn a_session_can_kill_and_heal_a_node_between_two_restarts() {
+    require::target(&["python3"]);
+    let script = format!("test -e done && exec sleep 600; : >up; {}; exit 4", await_file("stop"));
+    let here = prepare(&restarting(&script, ""));
+    here.script(
+        "steps",
+        "set -e; : >stop; until schism ctl status | grep restarting; do sleep 0.5; done
+schism ctl kill n1; schism ctl status | grep down; : >done; schism ctl heal; : >healed",
+    );
+    let mut command = here.command("up suite.yaml --no-workload -- timeout 60 ./steps");
+    let output = expect(command.env("SCHISM_SOCKETS", here.path("sockets")), 1).both();
+    assert!(here.path("healed").exists(), "{output}");
+}
+
+#[test]
 fn mistakes_in_the_life_cycle_are_refused() {
     for (server, other, message) in [
         ("depends-on: { b: ready }", "job: true", "a cycle of dependencies"),

@@ -214,7 +214,7 @@ impl LiveScenario {
             if let Some(StepFault { source, .. }) = holders.find(is_in_the_way) {
                 bail!(Refused(format!("{} already affects {node}; heal that first", source.label)));
             }
-            if !cx.cluster.is_running(node) {
+            if !cx.cluster.is_running_or_restarting(node) {
                 bail!(Refused(format!("{node} is not running")));
             }
             if let (Some(program), Ok(instance)) = (act.program(), cx.cluster.local_instance(node))
@@ -289,6 +289,9 @@ pub(super) fn recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<Call
         )));
     }
     if let Some(node) = cx.nemesis.crashed_nodes.iter().find(|it| !cx.cluster.is_running(it)) {
+        if cx.cluster.is_running_or_restarting(node) {
+            return Ok(CallState::Waiting(format!("{node} has yet to restart")));
+        }
         bail!(Failed(format!("the faults have ended, but {node} has crashed and stays down")));
     }
     Ok(CallState::Done)
