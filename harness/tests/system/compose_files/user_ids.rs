@@ -9,8 +9,8 @@ use crate::workspace::{assert_has, expect};
 
 /// Adds a private directory of the user `db` to the image.
 const OWNED_DIRECTORY: &str = "
-mkdir -m 700 data && echo seeded >data/file && chmod 600 data/file
-tar -rf image/layer.tar --owner 999 --group 999 data
+mkdir -m 2700 data && echo seeded >data/file && chmod 600 data/file
+tar -rf image/layer.tar --owner 999 --group 50 data
 cd image";
 
 /// Drops root and runs itself again, as the entrypoints of official images do.
@@ -22,7 +22,7 @@ const SERVER: &str = r#"set -e
 cd /data
 mkdir -p private open && : >private/file && : >program
 chmod 700 private; chmod 777 open; chmod 6755 program
-echo "$(id -u) $(cat file) in $(stat -c %u .), /etc of $(stat -c %u /etc)"
+echo "$(id -u) $(cat file) in $(stat -c %u:%g private/file), /etc of $(stat -c %u /etc)"
 : >/dev/shm/ready
 while echo 1 >>table; do sleep 0.1; done"#;
 
@@ -31,7 +31,8 @@ const SERVICES: &str = "
     <<: *shell
     command: ['/tools/entrypoint /tools/server & wait']
     healthcheck: { test: /tools/entrypoint cat /dev/shm/ready }
-    volumes: [./tools:/tools:ro, /data]";
+    volumes: [./tools:/tools:ro, /data]
+  peer: *shell";
 
 /// Runs its arguments as `nobody`, with the file `subids` and a usable `/dev/fuse`, in a private mount namespace.
 const AS_NOBODY: &str = r#"
@@ -43,7 +44,7 @@ umask 077
 exec setpriv --reuid=65534 --regid=65534 --clear-groups "$@""#;
 
 const SUBORDINATE_IDS: &str = "nobody:700000:65536\n";
-const REAL_USERS: &str = "999 seeded in 999, /etc of 0\n";
+const REAL_USERS: &str = "999 seeded in 999:50, /etc of 0\n";
 
 fn project(fault: &str) -> Project {
     require::root();
@@ -109,7 +110,7 @@ fn with_a_single_id_a_change_of_user_reaches_the_next_program() {
     for fault in ["kill", "power-loss"] {
         let project = project(fault);
         assert_has(&expect(&mut run(&project, Some("")), 0).both(), "/etc/subuid");
-        assert_eq!(project.log("db"), "999 seeded in 999, /etc of 999\n".repeat(2));
+        assert_eq!(project.log("db"), "999 seeded in 999:999, /etc of 999\n".repeat(2));
         assert_eq!(unsafe_files(&project, NOBODY), "");
     }
 }

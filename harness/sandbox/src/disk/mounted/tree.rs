@@ -168,14 +168,19 @@ impl Tree {
     pub(super) fn make(
         &self,
         (directory, name): (Id, &OsStr),
-        (kind, mode): (FileType, u32),
-        owner: (u32, u32),
+        (kind, mut mode): (FileType, u32),
+        mut owner: (u32, u32),
         target: &OsStr,
     ) -> io::Result<FileAttr> {
         self.shared.faults.strike(Operation::Write)?;
         let mut state = self.state();
         if state.names.get(directory, name).is_some() {
             return Err(Errno::EEXIST.into());
+        }
+        let parent = state.inode(directory)?;
+        if u32::from(parent.mode) & nix::libc::S_ISGID != 0 {
+            owner.1 = parent.owner.1;
+            mode |= if kind == FileType::Directory { nix::libc::S_ISGID } else { 0 };
         }
         let id = state.add(Inode { target: target.to_owned(), ..Inode::new(kind, mode, owner) });
         if kind == FileType::RegularFile {

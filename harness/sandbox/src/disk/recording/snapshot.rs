@@ -189,6 +189,7 @@ impl Inode {
         }
         // A user namespace may not map the owner.
         let _ = lchown(path, Some(*user), Some(*group));
-        fs::set_permissions(path, Permissions::from_mode(mode & 0o1777)).map(|()| true)
+        let kept_bits = if mode & S_IFMT == S_IFDIR { 0o3777 } else { 0o1777 };
+        fs::set_permissions(path, Permissions::from_mode(mode & kept_bits)).map(|()| true)
     }
 }
