@@ -147,12 +147,19 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
         "rabbitmq" => "queue: {}",
         _ => "register: {}",
     };
+    let timeouts = match database.target {
+        // A script that joins the cluster starts each broker twice.
+        "rabbitmq" => "startup: 3m, setup: 3m",
+        // No election follows the restart, which has the whole timeout `startup`.
+        "postgres" => "startup: 2m, setup: 2m, recovery: 40s",
+        _ => "startup: 2m, setup: 2m",
+    };
     writeln!(
         text,
         "  - {{ workload: {{ {workload} }}, clients: 6, rate: 50, timeout: 2s }}
 {PHASES}
 must-recover: true # a server that stays down or behind after the faults is a violation
-timeouts: {{ startup: 2m, setup: 2m, command: 20s, recovery: 40s }}"
+timeouts: {{ {timeouts}, command: 20s }}"
     )?;
     Ok(())
 }
