@@ -43,6 +43,8 @@ pub struct Database {
     pub login: Vec<(&'static str, Value)>,
     /// Whether all but one only follow a primary.
     pub has_replicas: bool,
+    /// Whether a manager such as Patroni elects the primary.
+    pub has_failover: bool,
     /// Why it may lose acknowledged writes by design.
     pub loses_writes: Option<&'static str>,
 }
@@ -103,6 +105,7 @@ impl Database {
             port: members.iter().all(|it| product.port_of(it) == port).then_some(port),
             login: login(product, &members),
             has_replicas: has_replicas && nodes.len() > 1,
+            has_failover: has_failover(primary),
             loses_writes: write_loss(target, primary, all),
             nodes,
         }

@@ -151,7 +151,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
         // A script that joins the cluster starts each broker twice.
         "rabbitmq" => "startup: 3m, setup: 3m",
         // No election follows the restart, which has the whole timeout `startup`.
-        "postgres" => "startup: 2m, setup: 2m, recovery: 40s",
+        "postgres" if !database.has_failover => "startup: 2m, setup: 2m, recovery: 40s",
         _ => "startup: 2m, setup: 2m",
     };
     writeln!(
