@@ -121,7 +121,8 @@ impl ContainerWorkloads {
     /// Records skipped commands and lost assertions, which prevent a valid verdict.
     pub(super) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
         let lost = lost_assertions(&mut supervisor.cluster);
-        self.gaps.union(&lost).try_for_each(|it| supervisor.run.recorder.lacks_evidence(it))
+        let reasons = itertools::join(self.gaps.union(&lost), ". ");
+        if reasons.is_empty() { Ok(()) } else { supervisor.run.recorder.lacks_evidence(&reasons) }
     }
 
     /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
