@@ -10,6 +10,8 @@ use clap::{Args, ValueEnum};
 use results::shell_word;
 
 use super::{Failure, compose, print_error, say};
+use crate::targets::registry::built_in;
+use crate::targets::yaml::BuiltIn;
 
 macro_rules! template {
     ($name:literal) => {
@@ -186,6 +188,11 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
              `--client python` writes a client to edit.",
             it.service
         ),
+        Subject::Database(it)
+            if let Some(package) = built_in(it.target).and_then(BuiltIn::missing_driver) =>
+        {
+            format!("Its client needs python3 with {package}: pip install {package}")
+        }
         Subject::OwnTests | Subject::Database(_) => {
             "Check what it says of each service.".to_owned()
         }

@@ -104,6 +104,9 @@ fn write_client(text: &mut String, database: &Database) -> Result<()> {
     match client.with_context(|| format!("there is no client for {}", database.target))? {
         Speaks::Command(mut words) => {
             words.extend(database.has_replicas.then(|| "--replicas".to_owned()));
+            // Only replica sets have linearizable reads.
+            let is_standalone = database.target == "mongodb" && database.nodes.len() == 1;
+            words.extend(is_standalone.then(|| "--read-concern=local".to_owned()));
             writeln!(text, "    client: {{ command: {} }}", flow(&json!(words)))?;
         }
         named => writeln!(text, "    client: {}", json!(named).as_str().unwrap_or_default())?,
@@ -144,6 +147,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
         // By default, a member of Galera or of a replication group answers reads before it has caught up.
         "mysql" if !database.has_replicas => "set: { checkers: [lost-writes, convergence] }",
         "mysql" | "postgres" | "redis" | "nats" | "minio" => "set: {}",
+        "mongodb" if database.nodes.len() == 1 => "set: { checkers: [lost-writes] }",
         "rabbitmq" => "queue: {}",
         _ => "register: {}",
     };

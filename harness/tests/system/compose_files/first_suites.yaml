@@ -49,3 +49,7 @@ a file with its own tests:
     db: { volumes: *data }
     workload: {}
   has: [test-template, "kill: { nodes: [db],"]
+a MongoDB without a replica set:
+  services:
+    db: { image: "mongo:0", environment: { MONGO_INITDB_ROOT_USERNAME: admin, MONGO_INITDB_ROOT_PASSWORD: made-up } }
+  has: [--read-concern=local, "variable: MONGO_INITDB_ROOT_PASSWORD"]
