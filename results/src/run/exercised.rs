@@ -22,7 +22,7 @@ pub struct Exercised {
     pub sent_during_faults: u64,
     /// Those of them that succeeded before all faults were healed.
     pub ok_during_faults: u64,
-    /// False if test programs chose their own nodes, or no operation was recorded. The lists of nodes
+    /// False if test programs or an application chose the nodes, or no operation was recorded. The lists of nodes
     /// are then empty.
     pub traffic_observed: bool,
     /// Nodes to which no client sent an operation.
@@ -52,8 +52,12 @@ impl Exercised {
                 exercised.ok_during_faults += u64::from(operation.is_ok() && is_in_time);
             }
         }
-        let has_programs = history.operations().iter().any(|it| it.f.name() == "run");
-        exercised.traffic_observed = !has_programs && has_served.keys().any(Option::is_some);
+        // Test programs choose their nodes, and so does an application for its HTTP requests.
+        let is_indirect = history.operations().iter().any(|it| match it.f.name() {
+            "request" => it.key.as_deref().is_some_and(|key| key.contains(":/")),
+            name => name == "run",
+        });
+        exercised.traffic_observed = !is_indirect && has_served.keys().any(Option::is_some);
         for node in nodes.iter().filter(|_| exercised.traffic_observed) {
             match has_served.get(&Some(node.as_str())) {
                 None => exercised.nodes_without_traffic.push(node.clone()),
