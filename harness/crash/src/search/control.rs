@@ -8,6 +8,7 @@ use results::printable::one_line;
 use sandbox::disk::FilePattern;
 use sandbox::disk::recording::{Corruption, CrashPoint, Loss, Model, Snapshot};
 
+use super::Fault;
 use super::run::Run;
 use super::trial::{Trial, check_files};
 use crate::worker::Worker;
@@ -85,12 +86,15 @@ impl Trial<'_> {
             // With group commit, the next change may be written already.
             let unsynced = point.unsynced().into_iter().map(Loss::whole).collect_vec();
             let durable = point.apply(&unsynced)?.snapshot;
+            // Files that fail anyway show nothing, unless the program need not recover from them.
+            let may_fail =
+                run.is_first_start(pair[0]) || self.search.options.fault == Fault::Corruption;
             for files in
                 [&point.cached, &durable].into_iter().dedup_by(|a, b| a.digest() == b.digest())
             {
                 // A short timeout could pass for a noticed loss.
                 if !passes(worker, run, files, pair[1], None)?
-                    && (run.is_first_start(pair[0]) || passes(worker, run, files, pair[0], None)?)
+                    && (may_fail || passes(worker, run, files, pair[0], None)?)
                 {
                     return Ok(None);
                 }
