@@ -4,6 +4,7 @@
 //! match different known failures, or none, never share a cause.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use results::shell_word;
@@ -23,12 +24,13 @@ const SEEN_MAX: usize = 400_000;
 /// Bounds the saved states of each status, and so the causes in the report.
 const CAUSES_MAX: usize = 20;
 const SYMPTOMS_MAX: usize = 1_000;
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The cached result of a crash state, by which duplicates are skipped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Seen {
-    /// Its check runs, or could not decide.
-    Undecided,
+    /// Its check runs.
+    Running,
     Passed,
     /// It has passed, and its recovery was recorded.
     Recovered,
@@ -73,7 +75,20 @@ impl Trial<'_> {
         if seen.len() >= SEEN_MAX {
             seen.clear();
         }
-        seen.get(&key).copied().or_else(|| seen.insert(key, Seen::Undecided))
+        seen.get(&key).copied().or_else(|| seen.insert(key, Seen::Running))
+    }
+
+    /// Waits for another worker's check of a state. *Requires* that it began before the caller's, so that no two
+    /// wait for each other.
+    pub(super) fn await_failure(&self, key: (u64, u64)) -> Option<Failure> {
+        loop {
+            let seen = lock(&self.seen).get(&key).copied();
+            match seen {
+                Some(Seen::Running) if (self.poll)() => std::thread::sleep(POLL_INTERVAL),
+                Some(Seen::Failed(failure)) => return Some(failure),
+                _ => return None,
+            }
+        }
     }
 
     /// Checks a state, and returns its violation. A new kind of timeout is confirmed with the full timeout.

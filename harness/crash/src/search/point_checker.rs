@@ -36,6 +36,8 @@ pub(super) struct PointChecker<'a, 't> {
     origin: Origin<'a>,
     /// The failures so far, each with the operation that was lost.
     failures: Vec<(Option<usize>, Failure)>,
+    /// The keys of the states with at most one loss that other workers were checking.
+    running: Vec<(Option<usize>, (u64, u64))>,
 }
 
 impl<'a, 't> PointChecker<'a, 't> {
@@ -45,7 +47,7 @@ impl<'a, 't> PointChecker<'a, 't> {
         point: &'a CrashPoint<'a>,
         origin: Origin<'a>,
     ) -> Self {
-        PointChecker { trial, run, point, origin, failures: Vec::new() }
+        PointChecker { trial, run, point, origin, failures: Vec::new(), running: Vec::new() }
     }
 
     fn candidate<'f>(&'f self, files: &'f Snapshot) -> Candidate<'f> {
@@ -64,22 +66,35 @@ impl<'a, 't> PointChecker<'a, 't> {
         let seen = if let Some(seen) = self.trial.claim(key) {
             seen
         } else {
-            let symptom = self.trial.check(worker, state)?;
-            match self.origin {
-                Origin::Systematic => {}
-                Origin::Random => self.trial.search.report().random_states += 1,
-                Origin::Recovery(_) => self.trial.search.report().recovery_states += 1,
-            }
-            let seen = symptom.map_or(Ok(Seen::Passed), |it| {
-                self.attribute(worker, &crash, it).map(Seen::Failed)
+            let result = self.check_claimed(worker, &crash);
+            let seen = result.inspect_err(|_| {
+                lock(&self.trial.seen).remove(&key);
             })?;
             lock(&self.trial.seen).insert(key, seen);
             seen
         };
-        if let (Seen::Failed(failure), [] | [_]) = (seen, losses) {
-            self.failures.push((losses.first().map(|it| it.operation), failure));
+        let operation = losses.first().map(|it| it.operation);
+        match seen {
+            Seen::Failed(failure) if losses.len() < 2 => self.failures.push((operation, failure)),
+            Seen::Running if losses.len() < 2 => self.running.push((operation, key)),
+            _ => {}
         }
         Ok(())
+    }
+
+    fn check_claimed(&mut self, worker: &mut Worker<'_>, crash: &Crash<'_>) -> Result<Seen> {
+        let symptom = self.trial.check(worker, self.candidate(&crash.state.snapshot))?;
+        match self.origin {
+            Origin::Systematic => {}
+            Origin::Random => self.trial.search.report().random_states += 1,
+            Origin::Recovery(_) => self.trial.search.report().recovery_states += 1,
+        }
+        let Some(symptom) = symptom else { return Ok(Seen::Passed) };
+        // A simpler state may explain this one, whichever worker has reached it first.
+        for (operation, key) in std::mem::take(&mut self.running) {
+            self.failures.extend(self.trial.await_failure(key).map(|it| (operation, it)));
+        }
+        self.attribute(worker, crash, symptom).map(Seen::Failed)
     }
 
     fn attribute(
