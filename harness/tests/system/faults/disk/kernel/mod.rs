@@ -21,7 +21,7 @@ use self::losses::LossSearch;
 use self::script::{Files, Script, Step};
 use crate::require;
 
-/// Sets the number of cut-offs on each file system.
+/// Sets the number of cut-offs on each file system, or their seeds, as in `53..54`.
 const CUT_OFFS: &str = "SCHISM_TEST_CUT_OFFS";
 /// Is covered by a tmpfs in the test's own mount namespace, so that nothing outlives the test.
 const SCRATCH: &str = "/dev/shm";
@@ -62,10 +62,13 @@ fn allows(model: Model, script: &Script, files: &Files) -> bool {
 
 fn compare(file_system: &'static str, model: Model) {
     let image = create_image(file_system);
-    let count = std::env::var(CUT_OFFS).map_or(20, |it| it.parse().unwrap());
+    let seeds = std::env::var(CUT_OFFS).unwrap_or("20".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap_or(("0", &seeds));
+    let seeds = first.parse::<u64>().unwrap()..end.parse().unwrap();
+    let count = seeds.end - seeds.start;
     let mut outside = Vec::new();
     let mut outside_v1 = 0;
-    for seed in 0..count {
+    for seed in seeds {
         let script = Script::draw(seed);
         let files = image.cut_off(&script);
         if !allows(model, &script, &files) {
