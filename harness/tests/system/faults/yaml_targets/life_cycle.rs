@@ -159,6 +159,7 @@ fn a_session_can_kill_and_heal_a_node_between_two_restarts() {
     require::target(&["python3"]);
     let script = format!("test -e done && exec sleep 600; : >up; {}; exit 4", await_file("stop"));
     let here = prepare(&restarting(&script, ""));
+    here.script("commands/parallel_driver_idle", "true");
     here.script(
         "steps",
         "set -e; : >stop; until schism ctl status | grep restarting; do sleep 0.5; done
