@@ -13,9 +13,9 @@ mkdir -m 2700 data && echo seeded >data/file && chmod 600 data/file
 tar -rf image/layer.tar --owner 999 --group 50 data
 cd image";
 
-/// Drops root and runs itself again, as the entrypoints of official images do.
+/// Drops root and runs itself again, as the entrypoints of official images do. `sh` is last on `PATH`.
 const ENTRYPOINT: &str = r#"
-[ $(id -u) != 0 ] || exec setpriv --reuid=db --regid=999 --clear-groups $0 "$@"
+[ $(id -u) != 0 ] || exec setpriv --reuid=db --regid=999 --clear-groups sh $0 "$@"
 exec "$@""#;
 
 const SERVER: &str = r#"set -e

@@ -8,13 +8,14 @@
 
 #![expect(unsafe_code, reason = "nix does not wrap prlimit, and receives raw descriptors")]
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, IoSlice, IoSliceMut, Write};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::ptr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Once};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 
 use anyhow::{Context, Result, ensure};
 use nix::libc::{self, c_long};
@@ -126,15 +127,22 @@ fn handle(mut call: BlockedCall) {
 }
 
 fn execute_as(ids: NotedIds, thread: Pid, mut call: BlockedCall) {
+    static TRACED: Mutex<BTreeSet<Pid>> = Mutex::new(BTreeSet::new());
+    let traced = || TRACED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !traced().insert(thread) {
+        // A search of PATH has reached its next attempt, which the tracer of the failed one will see.
+        return;
+    }
     let Ok(mut tracee) = Tracee::seize(thread) else {
+        traced().remove(&thread);
         // An entrypoint that finds itself still root would start itself again for ever.
         call.result = Some(-i64::from(libc::EPERM));
         return report(thread, "this machine refuses ptrace");
     };
     drop(call);
-    if tracee.await_exec() == Ok(true)
-        && let Err(error) = change_user(&mut tracee, ids)
-    {
+    let has_executed = tracee.await_exec() == Ok(true);
+    traced().remove(&thread);
+    if has_executed && let Err(error) = change_user(&mut tracee, ids) {
         report(tracee.pid, &format!("{error:#}"));
         let _ = nix::sys::signal::kill(tracee.pid, nix::sys::signal::Signal::SIGKILL);
     }
