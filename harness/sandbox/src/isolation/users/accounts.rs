@@ -98,7 +98,10 @@ mod tests {
             let User { identity, home, .. } = accounts().user(text).unwrap();
             assert_eq!(format!("{} {} {home}", identity.uid, identity.gid), expected);
         }
-        assert_eq!(accounts().user("ann").unwrap_err().to_string(), "the image has no user `ann`");
+        assert_eq!(
+            accounts().user("ann").err().unwrap().to_string(),
+            "the image has no user `ann`"
+        );
     }
 
     #[test]
