@@ -93,10 +93,7 @@ fn containers_start_and_stop_in_the_forms_that_docker_accepts() {
   root: { <<: *shell, command: ['chown db /etc >/dev/null; id -u; exec sleep 600'] }
   hooked: { <<: *shell, user: db, post_start: [{ user: root, command: [sh, -c, '[ $$(id -u) = 0 ]'] }] }",
     );
-    project.edit_suite(
-        "kill: { nodes: db, at: 0s, lasting: 300ms }",
-        "restart: { nodes: db, at: 0s }",
-    );
+    project.edit_suite("kill", "restart");
     project.run(0);
     assert_eq!(project.log("root"), "0\n");
 }
@@ -105,7 +102,7 @@ fn containers_start_and_stop_in_the_forms_that_docker_accepts() {
 #[ignore = "slow tier"]
 fn a_disk_fault_that_misses_a_nested_mount_names_the_outer_one() {
     let project = project("
-  db: { <<: *shell, volumes: [./app/data:/data], command: ['cat /data/table || :; while echo 1 >>/data/table; do sleep 0.1; done'] }
+  db: { <<: *shell, volumes: [./app/data:/data], healthcheck: { test: cat /dev/shm/up }, command: ['cat /data/table || :; : >/dev/shm/up; while echo 1 >>/data/table; do sleep 0.1; done'] }
   app: { <<: *shell, volumes: [./app:/src] }");
     project.edit_suite("kill", "wipe");
     assert_has(&project.run(2), "inside the outer mount /src of app");
@@ -115,7 +112,7 @@ fn a_disk_fault_that_misses_a_nested_mount_names_the_outer_one() {
 #[ignore = "slow tier"]
 fn a_disk_fault_that_misses_data_on_a_shared_volume_is_no_evidence() {
     let project = project("
-  db: &db { <<: *shell, volumes: [shared:/s, /own], command: ['cat /s/$$HOSTNAME || :; while echo 1 >>/s/$$HOSTNAME; do echo 1 >>/own/table; sleep 0.1; done'] }
+  db: &db { <<: *shell, volumes: [shared:/s, /own], healthcheck: { test: cat /dev/shm/up }, command: ['cat /s/$$HOSTNAME || :; : >/dev/shm/up; while echo 1 >>/s/$$HOSTNAME; do echo 1 >>/own/table; sleep 0.1; done'] }
   peer: *db");
     project.edit_suite("kill", "wipe");
     assert_has(&project.run(2), "volumes/shared/db");
