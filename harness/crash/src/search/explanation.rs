@@ -41,7 +41,7 @@ impl Crash<'_> {
         let earlier = first.map_or(Ok(own), |it| it.point.file_systems(it.losses))?;
         let file_systems = own.max(earlier);
         Ok(Cause {
-            title: self.title(),
+            title: self.title(self.losses),
             possible_on_ext4: file_systems != FileSystems::Posix,
             file_systems: file_systems.names(),
             model: file_systems.description(),
@@ -84,7 +84,7 @@ impl Crash<'_> {
             .or(later.next_back())
     }
 
-    fn title(&self) -> String {
+    fn title(&self, losses: &[Loss]) -> String {
         let operations = &self.point.recording.operations;
         let name = |loss: &Loss| {
             let kind = match loss.kind {
@@ -94,13 +94,13 @@ impl Crash<'_> {
             };
             format!("{kind} `{}`", operations[loss.operation].shape().unwrap_or_default())
         };
-        if !self.losses.is_empty() {
-            return self.losses.iter().map(name).dedup().take(LOSSES_MAX).join(" and ");
+        if !losses.is_empty() {
+            return losses.iter().map(name).dedup().take(LOSSES_MAX).join(" and ");
         }
         self.title_without_losses()
     }
 
-    /// Returns the title of an earlier crash that leaves this state without losing anything, if there is one.
+    /// Returns the title of an earlier crash that leaves this state with fewer losses, if there is one.
     /// Whichever worker reaches a state first names it. A hole in a write that something has overtaken is a form of
     /// its loss, because the same sync prevents both.
     pub(super) fn equivalent_title(&self) -> Option<String> {
@@ -111,11 +111,22 @@ impl Crash<'_> {
                 self.survivor().is_some() || operations[self.point.index].position > lost.position;
             return lost.shape().filter(|_| is_overtaken).map(|it| format!("lost `{it}`"));
         }
-        let first = *self.state.lost.keys().next()?;
-        let is_prefix = self.state.lost.values().all(|it| matches!(it, LossKind::Whole))
-            && !(first..self.point.index).any(|it| self.is_surviving_change(it))
-            && operations[first].position == operations[self.point.index].position;
-        is_prefix.then(|| self.title_without_losses())
+        let last_kept = (0..self.point.index).rfind(|it| self.is_surviving_change(*it));
+        let is_trailing = |&(&index, kind): &(&usize, &LossKind)| {
+            *kind == LossKind::Whole
+                && last_kept < Some(index)
+                && operations[index].position == operations[self.point.index].position
+        };
+        let (&earlier, _) = self.state.lost.iter().rev().take_while(is_trailing).last()?;
+        let count = self.losses.partition_point(|it| it.operation < earlier);
+        let title = if self.state.lost.range(..earlier).next().is_none() {
+            self.title_without_losses()
+        } else if count > 0 {
+            self.title(&self.losses[..count])
+        } else {
+            return None;
+        };
+        (title != self.title(self.losses)).then_some(title)
     }
 
     fn title_without_losses(&self) -> String {
