@@ -370,7 +370,9 @@ fn combinations(point: &CrashPoint<'_>, smallest: &[Loss]) -> Vec<Vec<Loss>> {
     for loss in smallest {
         // A later change may hide a difference that shows once it is lost too.
         let key = |set: &Vec<Loss>| {
-            let later = (loss.operation + 1..point.index).map(Loss::whole);
+            // A truncation hides it too, until its own losses have been tried.
+            let is_write = point.recording.operations[loss.operation].written().is_some();
+            let later = (loss.operation + usize::from(is_write)..point.index).map(Loss::whole);
             let [state, uncovered] = [set.clone(), set.iter().cloned().chain(later).collect()]
                 .map(|it| point.apply(&it).unwrap());
             (state.snapshot.digest(), uncovered.snapshot.digest(), state.lost)
