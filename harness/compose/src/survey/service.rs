@@ -67,6 +67,7 @@ impl<'a> Service<'a> {
         Service { project, container, ports, is_published, is_built, files, configuration }
     }
 
+    #[expect(clippy::misnamed_getters, reason = "the container is one replica of the service")]
     pub(super) fn name(&self) -> &'a String {
         &self.container.service
     }

@@ -9,17 +9,19 @@ use super::explanation::Crash;
 impl Crash<'_> {
     pub(super) fn repair(&self) -> Option<String> {
         let operations = &self.point.recording.operations;
-        let loss = self.losses.first()?;
-        let lost = &operations[loss.operation];
+        let first_loss = self.losses.first()?;
+        let lost = &operations[first_loss.operation];
         let sync = sync_of(lost);
-        if loss.operation < self.point.recording.restart_index() {
+        if first_loss.operation < self.point.recording.restart_index() {
             return Some(format!(
                 "{sync} during recovery: a killed process may have left it unsynced"
             ));
         }
         let is_acknowledged = self.run.position(self.point.index) > lost.position;
         let overtaking = match (self.losses, self.survivor()) {
-            ([_, torn], _) if loss.kind == LossKind::Whole && torn.kind != LossKind::Whole => {
+            ([_, torn], _)
+                if first_loss.kind == LossKind::Whole && torn.kind != LossKind::Whole =>
+            {
                 Some(torn.operation)
             }
             ([_], Some(it))
@@ -28,7 +30,9 @@ impl Crash<'_> {
                 Some(it)
             }
             ([_], _)
-                if loss.kind == LossKind::Hole && lost.written().is_some() && !is_acknowledged =>
+                if first_loss.kind == LossKind::Hole
+                    && lost.written().is_some()
+                    && !is_acknowledged =>
             {
                 return Some(format!(
                     "let recovery detect zeros in the unsynced end of `{}`, for example by a checksum, and discard that end",
@@ -36,7 +40,7 @@ impl Crash<'_> {
                 ));
             }
             // No sync makes a write atomic.
-            ([_], survivor) if loss.kind == LossKind::Whole => {
+            ([_], survivor) if first_loss.kind == LossKind::Whole => {
                 survivor.filter(|_| !is_acknowledged)
             }
             _ => return None,
@@ -48,7 +52,7 @@ impl Crash<'_> {
             }
             None => return None,
         };
-        Some(format!("{sync} after #{} {lost}, before {deadline}", loss.operation))
+        Some(format!("{sync} after #{} {lost}, before {deadline}", first_loss.operation))
     }
 }
 

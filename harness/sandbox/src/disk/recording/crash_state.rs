@@ -78,7 +78,7 @@ impl CrashPoint<'_> {
                 change.file.and_then(|it| durable_lengths.get(&it)) >= Some(&index);
             match *self.effect(change) {
                 Effect::Write { file, .. } => {
-                    builder.write(file, change, own, is_length_durable)?
+                    builder.write(file, change, own, is_length_durable)?;
                 }
                 Effect::Resize { file, length } => {
                     let kind = builder.resize(file, length, own, is_length_durable)?;

@@ -128,20 +128,20 @@ fn handle(mut call: BlockedCall) {
 
 fn execute_as(ids: NotedIds, thread: Pid, mut call: BlockedCall) {
     static TRACED: Mutex<BTreeSet<Pid>> = Mutex::new(BTreeSet::new());
-    let traced = || TRACED.lock().unwrap_or_else(PoisonError::into_inner);
-    if !traced().insert(thread) {
+    let traced_threads = || TRACED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !traced_threads().insert(thread) {
         // A search of PATH has reached its next attempt, which the tracer of the failed one will see.
         return;
     }
     let Ok(mut tracee) = Tracee::seize(thread) else {
-        traced().remove(&thread);
+        traced_threads().remove(&thread);
         // An entrypoint that finds itself still root would start itself again for ever.
         call.result = Some(-i64::from(libc::EPERM));
         return report(thread, "this machine refuses ptrace");
     };
     drop(call);
     let has_executed = tracee.await_exec() == Ok(true);
-    traced().remove(&thread);
+    traced_threads().remove(&thread);
     if has_executed && let Err(error) = change_user(&mut tracee, ids) {
         report(tracee.pid, &format!("{error:#}"));
         let _ = nix::sys::signal::kill(tracee.pid, nix::sys::signal::Signal::SIGKILL);

@@ -120,7 +120,7 @@ impl SystemCalls {
         let inode_of = |descriptor| mount.inode(&thread.descriptor(descriptor));
         match call.number {
             libc::SYS_syncfs if matches!(inode_of(first), Ok(None)) => {
-                self.tree.note_limit(limits::FOREIGN_SYNCFS)
+                self.tree.note_limit(limits::FOREIGN_SYNCFS);
             }
             libc::SYS_sync | libc::SYS_syncfs => {
                 self.attribute(call.thread);

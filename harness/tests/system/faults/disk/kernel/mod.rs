@@ -60,6 +60,7 @@ fn allows(model: Model, script: &Script, files: &Files) -> bool {
     found.is_some()
 }
 
+#[expect(clippy::print_stdout, reason = "the nightly run shows these counts")]
 fn compare(file_system: &'static str, model: Model) {
     let image = create_image(file_system);
     let seeds = std::env::var(CUT_OFFS).unwrap_or("20".to_owned());

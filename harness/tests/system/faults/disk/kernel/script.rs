@@ -101,7 +101,7 @@ impl Script {
                 }
                 (Step::Resize(length), _) => file.set_len(*length)?,
                 (Step::Allocate(length), _) => {
-                    fallocate(&file, FallocateFlags::empty(), 0, *length)?
+                    fallocate(&file, FallocateFlags::empty(), 0, *length)?;
                 }
                 (Step::Fsync, _) => file.sync_all()?,
                 (Step::Fdatasync, _) => file.sync_data()?,
