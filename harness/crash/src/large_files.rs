@@ -32,7 +32,7 @@ impl LargeFiles {
     pub(crate) fn new(recorder: RecorderOptions) -> LargeFiles {
         LargeFiles {
             copy: WorkingCopy::default(),
-            recorder,
+            recorder: RecorderOptions { intercepts_file_calls: false, ..recorder },
             copy_time: None,
             check_time: Duration::ZERO,
             slow_checks: 0,

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::mount::{MsFlags, mount};
+use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::{RecorderOptions, Snapshot};
 use sandbox::isolation;
 use serde::{Deserialize, Serialize};
@@ -37,6 +38,7 @@ enum Request {
 enum Reply {
     Done(Outcome),
     Recorded(Recorded),
+    InterruptedCall,
     WrongUsage(String),
     Error(String),
 }
@@ -45,6 +47,11 @@ enum Reply {
 #[derive(Debug, thiserror::Error)]
 #[error("interrupted")]
 pub(crate) struct Stopped;
+
+/// A recording is void, because the program may have seen an `EINTR` that no real disk returns.
+#[derive(Debug, thiserror::Error)]
+#[error("a signal interrupted an intercepted system call")]
+pub(crate) struct InterruptedCall;
 
 /// Returns whether to go on waiting.
 pub(crate) type Poll<'a> = &'a (dyn Fn() -> bool + Sync);
@@ -146,6 +153,7 @@ impl<'a> Worker<'a> {
             .context("a worker has ended unexpectedly")?
         {
             Reply::WrongUsage(message) => Err(UsageError(message).into()),
+            Reply::InterruptedCall => Err(InterruptedCall.into()),
             Reply::Error(message) => bail!(message),
             reply => Ok(reply),
         }
@@ -194,11 +202,27 @@ pub fn serve(open_server: fn(&str, &Path) -> Result<Box<dyn Subject>>) -> Result
         }
     };
     for line in BufReader::new(&socket).lines() {
-        let reply =
-            answer(serde_json::from_str(&line?)?).unwrap_or_else(|error| Reply::of_error(&error));
+        let request: Request = serde_json::from_str(&line?)?;
+        let before = request.forbids_interruptions().then(MountedDisk::interruptions);
+        let mut reply = answer(request).unwrap_or_else(|error| Reply::of_error(&error));
+        if before.is_some_and(|it| it != MountedDisk::interruptions()) {
+            reply = Reply::InterruptedCall;
+        }
         (&socket).write_all((serde_json::to_string(&reply)? + "\n").as_bytes())?;
     }
     Ok(())
+}
+
+impl Request {
+    fn forbids_interruptions(&self) -> bool {
+        match self {
+            Request::Record(options) | Request::Check(Check { recorder: Some(options), .. }) => {
+                // The debugger interrupts calls itself, and its recording decides no verdict.
+                options.intercepts_file_calls && options.stacks.is_empty()
+            }
+            _ => false,
+        }
+    }
 }
 
 impl Reply {

@@ -217,8 +217,9 @@ impl Subject for CommandSubject {
         } else {
             require_success(workload)?;
             self.note_outside_files(&mut recorded, start)?;
-            require_success(self.read_write_read()?)?;
+            let outcome = self.read_write_read()?;
             let after_write = self.disk().mark()?;
+            require_success(outcome)?;
             self.note_limits(&mut recorded)?;
             let crashes_write = self.commands.write.is_some()
                 && recorded.is_repeatable

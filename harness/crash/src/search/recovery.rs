@@ -128,10 +128,12 @@ impl Recoveries<'_, '_> {
     /// Returns the run up to the `first` crash, continued by its recovery. That ends at `facts.ready`.
     fn record(&self, worker: &mut Worker<'_>, first: &Crash<'_>, is_kill: bool) -> Result<Run> {
         let options = self.trial.recorder_options();
-        let check =
-            Check { recorder: Some(options.clone()), ..self.run.recovery_at(first.point.index) };
         // The state has passed already. If this start fails, so does the state that it ends in.
-        check_files(worker, &first.state.snapshot, check)?;
+        self.trial.record_uninterrupted(options.clone(), |options| {
+            let check =
+                Check { recorder: Some(options), ..self.run.recovery_at(first.point.index) };
+            check_files(worker, &first.state.snapshot, check)
+        })?;
         let recording = first
             .point
             .join((!is_kill).then_some(first.losses), &Recording::open(&options.directory)?)?;

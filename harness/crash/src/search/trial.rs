@@ -1,6 +1,7 @@
 //! The search for one seed: its recording and its workers.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, RwLock};
 use std::time::{Duration, Instant};
 
@@ -17,8 +18,13 @@ use super::symptoms::Example;
 use super::{Fault, Search, lock};
 use crate::large_files::{self, LargeFiles};
 use crate::scratch::Storage;
-use crate::worker::{Poll, Worker};
+use crate::worker::{InterruptedCall, Poll, Worker};
 use crate::{Check, Outcome, SubjectSpec};
+
+/// After this many interrupted recordings in a row, file calls are no longer intercepted.
+const INTERRUPTED_RECORDINGS_MAX: usize = 3;
+const NOT_INTERCEPTED: &str = "writes during an fsync, the range of msync, early writeback of mapped pages and \
+    files outside the data directory, because the program's signals interrupt intercepted calls";
 
 static RUNNING_CHECKS: RwLock<()> = RwLock::new(());
 
@@ -42,6 +48,7 @@ pub(super) struct Trial<'a> {
     pub(super) stage: Mutex<Stage>,
     pub(super) poll: Poll<'a>,
     has_large_files: bool,
+    intercepts_file_calls: AtomicBool,
     idle: Mutex<Vec<Worker<'a>>>,
 }
 
@@ -84,6 +91,7 @@ impl<'a> Trial<'a> {
             examples: Mutex::default(),
             wanted_stacks: Mutex::default(),
             has_large_files: false,
+            intercepts_file_calls: AtomicBool::new(true),
             stage,
             idle,
             poll,
@@ -125,9 +133,29 @@ impl<'a> Trial<'a> {
         RecorderOptions {
             limit_bytes: self.search.options.limit_bytes,
             initial_data: InitialData::Omitted,
+            intercepts_file_calls: self.intercepts_file_calls.load(Ordering::Relaxed),
             disk_model: self.search.options.model.version,
             ..RecorderOptions::new(self.search.scratch.new_recording())
         }
+    }
+
+    /// Repeats `record` until no signal interrupts a call, or else without intercepting file calls.
+    pub(super) fn record_uninterrupted<T>(
+        &self,
+        options: RecorderOptions,
+        mut record: impl FnMut(RecorderOptions) -> Result<T>,
+    ) -> Result<T> {
+        for _ in 0..INTERRUPTED_RECORDINGS_MAX {
+            match record(options.clone()) {
+                Err(error) if error.is::<InterruptedCall>() => {
+                    std::fs::remove_dir_all(&options.directory)?
+                }
+                result => return result,
+            }
+        }
+        self.intercepts_file_calls.store(false, Ordering::Relaxed);
+        self.note_not_checked(NOT_INTERCEPTED);
+        record(RecorderOptions { intercepts_file_calls: false, ..options })
     }
 
     /// Records the workload in a new worker.
@@ -145,9 +173,11 @@ impl<'a> Trial<'a> {
             fsync_delay: self.search.options.fsync_delay,
             ..self.recorder_options()
         };
-        let mut worker = self.new_worker(Storage::for_recording(self.subject))?;
         let directory = options.directory.clone();
-        let facts = worker.record(options)?;
+        let (facts, worker) = self.record_uninterrupted(options, |options| {
+            let mut worker = self.new_worker(Storage::for_recording(self.subject))?;
+            Ok((worker.record(options)?, worker))
+        })?;
         let recording = Recording::open(&directory).context("failed to read the recording")?;
         Ok((Run::new(recording, facts, directory, self.subject)?, worker))
     }

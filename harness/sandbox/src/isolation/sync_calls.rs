@@ -3,6 +3,9 @@
 //! A seccomp filter belongs to one thread and to all that it starts. It blocks the selected calls at their entry,
 //! where they hold no lock, until a listener has answered them or let them continue.
 //!
+//! Until the listener has received a call, a signal interrupts it, and without `SA_RESTART` it fails with `EINTR`.
+//! The kernel numbers the calls of a filter consecutively, so the next call reveals that.
+//!
 //! Source: `seccomp_unotify(2)`.
 
 #![expect(unsafe_code, reason = "neither nix nor rustix wraps seccomp or close_range")]
@@ -11,6 +14,7 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::channel;
 
 use nix::errno::Errno;
@@ -19,6 +23,21 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::seccomp;
 pub(crate) use super::seccomp::Rule;
+
+const PROBE_DESCRIPTOR: i32 = -1;
+
+static INTERRUPTIONS: AtomicU64 = AtomicU64::new(0);
+
+/// Counts the gaps between the calls that the listeners of this process have received.
+pub(crate) fn interruptions() -> u64 {
+    INTERRUPTIONS.load(Ordering::SeqCst)
+}
+
+/// Makes an fsync without any effect. [`interruptions`] misses nothing between two that are intercepted.
+pub(crate) fn probe() {
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::fsync(PROBE_DESCRIPTOR) };
+}
 
 /// Handles each call on a thread of its own.
 pub(crate) type Handler = Arc<dyn Fn(BlockedCall) + Send + Sync>;
@@ -48,8 +67,15 @@ pub(crate) fn intercept(rules: &[Rule], handler: Handler) -> io::Result<()> {
 
 /// Returns once no thread has the filter any more.
 pub(super) fn serve(listener: &Arc<OwnedFd>, handler: &Handler) {
+    let mut next_id = None;
     while await_call(listener) {
         let Some(call) = BlockedCall::receive(listener) else { continue };
+        if next_id.replace(call.id.wrapping_add(1)).is_some_and(|it| it != call.id) {
+            INTERRUPTIONS.fetch_add(1, Ordering::SeqCst);
+        }
+        if call.number == libc::SYS_fsync && call.arguments[0] as i32 == PROBE_DESCRIPTOR {
+            continue;
+        }
         let handler = Arc::clone(handler);
         std::thread::spawn(move || handler(call));
     }

@@ -106,7 +106,7 @@ impl MountedDisk {
         let handler = call_handler(Arc::clone(&tree), calls.clone(), session.notifier());
         let intercept = move || {
             let _slice = is_observed.then(ShortSlice::request);
-            emulation::intercept(&rules, handler)
+            emulation::intercept(&rules, handler).map(|()| sync_calls::probe())
         };
         let sees_syncs = spawner.run(intercept).is_ok();
         if !sees_syncs || file_calls.is_none() {
@@ -133,7 +133,19 @@ impl MountedDisk {
     /// *Errors*: `FileTooLarge` if the recording has exceeded its limit.
     pub fn mark(&self) -> io::Result<usize> {
         self.drop_pages();
+        if self.calls.is_some() {
+            self.spawner.run(|| {
+                sync_calls::probe();
+                Ok(())
+            })?;
+        }
         self.recorder()?.mark()
+    }
+
+    /// Returns a count for all disks of this process. If a signal interrupts a call because a recording
+    /// intercepts it, the count grows by the next [`MountedDisk::mark`].
+    pub fn interruptions() -> u64 {
+        sync_calls::interruptions()
     }
 
     pub(super) fn recorder(&self) -> io::Result<&Recorder> {

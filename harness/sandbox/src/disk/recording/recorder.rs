@@ -35,6 +35,8 @@ pub struct RecorderOptions {
     pub stacks: Vec<StackRequest>,
     /// Whether to note the files outside the disk that are opened for writing. It slows each such call down.
     pub watches_outside: bool,
+    /// Whether to intercept the calls that also work on FUSE alone: syncs of files, `mmap` and plain `open`.
+    pub intercepts_file_calls: bool,
     /// Decides how far each fsync commits the journal.
     pub disk_model: DiskModel,
 }
@@ -50,6 +52,7 @@ impl RecorderOptions {
             failing_fsync: None,
             stacks: Vec::new(),
             watches_outside: false,
+            intercepts_file_calls: true,
             disk_model: DiskModel::default(),
         }
     }

@@ -6,12 +6,14 @@
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -97,6 +99,22 @@ static void file_system(void) {
     puts("1");
 }
 
+static void on_alarm(int number) { (void)number; }
+
+// Has a handler without SA_RESTART, which interrupts none of these calls on a real disk. Broken: does not sync.
+static void timer(void) {
+    assert(!sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL));
+    assert(!setitimer(ITIMER_REAL, &(struct itimerval){{0, 200}, {0, 200}}, NULL));
+    for (int n = 0; n < 500; n++) {
+        assert(!close(open("db", O_RDWR)));
+        assert(mmap(NULL, PAGE, PROT_READ, MAP_SHARED, db, 0) != MAP_FAILED);
+    }
+    put(1);
+    assert(!correct || !fsync(db));
+    signal(SIGALRM, SIG_IGN);
+    puts("1");
+}
+
 static void unobservable(void) {
     aio_context_t context = 0;
     struct iocb request = {.aio_fildes = db, .aio_lio_opcode = IOCB_CMD_PWRITE, .aio_buf = (size_t)"x", .aio_nbytes = 1};
@@ -122,5 +140,6 @@ int main(int count, char **arguments) {
     if (has("write-ahead")) write_ahead();
     if (has("tmpfile")) temporary_file();
     if (has("syncfs")) file_system();
+    if (has("timer")) timer();
     if (has("unobservable")) unobservable();
 }

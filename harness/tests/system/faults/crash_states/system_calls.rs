@@ -66,6 +66,12 @@ fn a_syncfs_of_another_file_system_makes_nothing_durable() {
 
 #[test]
 #[ignore = "slow tier"]
+fn signals_do_not_make_file_calls_fail() {
+    find(&["timer"], "lost `write db`");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn limits_are_listed_only_if_the_program_meets_them() {
     let here = compile_engines();
     let [with, without] = ["mapped-unobservable", "range-dsync"].map(|engine| {

@@ -85,6 +85,9 @@ impl SystemCalls {
         // A kernel that can do this also lets an intercepted call continue.
         sync_calls::without_descriptors(&mut || Ok(()))?;
         let _ = self.mount.set(Mount::at(data)?);
+        if self.tree.recorder.as_ref().is_some_and(|it| !it.options.intercepts_file_calls) {
+            return Ok(open::rules(libc::O_TMPFILE));
+        }
         let watches_outside =
             self.tree.recorder.as_ref().is_some_and(|it| it.options.watches_outside);
         let flags: &[i32] =
