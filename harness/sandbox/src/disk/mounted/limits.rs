@@ -5,7 +5,9 @@ pub(super) const ASYNCHRONOUS_IO: &str =
     "other orders of concurrent io_uring or AIO requests, such as an fsync that overtakes a write";
 pub(super) const UNSEEN_CALLS: &str = "writes during an fsync, the range of msync, and \
     O_TMPFILE, for calls that could not be intercepted";
-pub(super) const FOREIGN_SYNCFS: &str = "the effect of syncfs on a path outside the data directory, which counts as another file system";
+pub(super) const FOREIGN_SYNCFS: &str =
+    "the effect of syncfs on another file system, which makes nothing durable here";
+pub(super) const ENCLOSING_SYNCFS: &str = "a data directory on a file system of its own, which the program's syncfs of a path outside it would miss";
 pub(super) const REFUSED_TMPFILE: &str =
     "code that uses O_TMPFILE, because such a file could not be created";
 pub(super) const REFUSED_FALLOCATE: &str =

@@ -95,7 +95,7 @@ static void temporary_file(void) {
 // Broken: syncs another file system.
 static void file_system(void) {
     put(1);
-    assert(!syncfs(open(correct ? "." : "/proc", O_RDONLY)));
+    assert(!syncfs(open(!correct ? "/proc" : has("parent") ? ".." : ".", O_RDONLY)));
     puts("1");
 }
 

@@ -61,7 +61,7 @@ fn a_file_from_o_tmpfile_needs_an_fsync() {
 #[test]
 #[ignore = "slow tier"]
 fn a_syncfs_of_another_file_system_makes_nothing_durable() {
-    find(&["syncfs"], "lost `write db`");
+    find(&["syncfs", "syncfs-parent"], "lost `write db`");
 }
 
 #[test]

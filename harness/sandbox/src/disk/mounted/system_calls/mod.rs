@@ -122,10 +122,14 @@ impl SystemCalls {
         let [first, second, _, _, fifth, _] = call.arguments;
         let inode_of = |descriptor| mount.inode(&thread.descriptor(descriptor));
         match call.number {
-            libc::SYS_syncfs if matches!(inode_of(first), Ok(None)) => {
-                self.tree.note_limit(limits::FOREIGN_SYNCFS);
-            }
             libc::SYS_sync | libc::SYS_syncfs => {
+                if call.number == libc::SYS_syncfs && matches!(inode_of(first), Ok(None)) {
+                    if !mount.is_within_file_system_of(&thread.descriptor(first), &thread) {
+                        self.tree.note_limit(limits::FOREIGN_SYNCFS);
+                        return;
+                    }
+                    self.tree.note_limit(limits::ENCLOSING_SYNCFS);
+                }
                 self.attribute(call.thread);
                 sync_all();
                 self.hold.wait(&thread, self.delay(), &self.tree);

@@ -12,7 +12,7 @@ use rustix::fs::{AtFlags, CWD, Statx, StatxFlags, statx};
 
 use super::{Id, Tree};
 use crate::isolation::sync_calls::without_descriptors;
-use crate::process::thread::parse_hex;
+use crate::process::thread::{Thread, parse_hex};
 
 pub(super) struct Mount {
     /// As in `/proc/PID/maps`.
@@ -52,6 +52,14 @@ impl Mount {
     /// Returns `None` for a path on another file system.
     pub(super) fn inode(&self, path: &Path) -> io::Result<Option<Id>> {
         stat(path).map(|it| (device(&it) == self.device).then_some(it.stx_ino))
+    }
+
+    /// Whether `path` is on the file system of a directory above the disk, or of the root of `thread`.
+    /// Without FUSE, the data could be there too.
+    pub(super) fn is_within_file_system_of(&self, path: &Path, thread: &Thread) -> bool {
+        let Ok(wanted) = stat(path).map(|it| device(&it)) else { return false };
+        let matches = |directory: &Path| stat(directory).is_ok_and(|it| device(&it) == wanted);
+        self.root.ancestors().skip(1).any(matches) || matches(&thread.directory.join("root"))
     }
 
     /// Returns the file and its bytes that a `line` of `/proc/PID/maps` shares at `addresses`.
