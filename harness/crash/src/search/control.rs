@@ -12,11 +12,15 @@ use super::Fault;
 use super::run::Run;
 use super::trial::{Trial, check_files};
 use crate::worker::Worker;
-use crate::{Recorded, Steps, SymptomKind, UsageError};
+use crate::{Check, Recorded, Steps, SymptomKind, UsageError};
 
 const QUICK_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 /// How many acknowledgements are tried. Some may stand for no change, as that of a compaction does.
 const PROBES_MAX: usize = 12;
+/// Lines that follow more file operations than this are not taken for one commit.
+const COMMIT_OPERATIONS_MAX: usize = 200;
+/// In how many places such lines are split.
+const SPLITS_MAX: usize = 4;
 /// How many untouched blocks of a large file are destroyed.
 const UNTOUCHED_BLOCKS_MAX: u64 = 64;
 const PASSES_ANYTHING: &str = "the check also passes when the data is destroyed. Does the program keep its \
@@ -71,12 +75,13 @@ impl Trial<'_> {
         drop_closing_message(&mut groups);
         let last_count = groups.last().map_or(0, Vec::len);
         if last_count > 1 && 2 * last_count > groups.iter().map(Vec::len).sum::<usize>() {
-            groups.pop();
-            if groups.len() < 2 {
+            if groups.len() > 2 {
+                groups.pop();
+            } else if !is_one_commit(worker, run, points[groups.len() - 1], points[groups.len()])? {
                 return Ok(Some(format!("no loss of a commit can show, because {LATE_OUTPUT}")));
             }
             self.note_not_checked(&format!(
-                "the durability of most commits, because {LATE_OUTPUT}"
+                "the durability of any commit before its line was printed, because {LATE_OUTPUT}"
             ));
         }
         points.truncate(groups.len() + 1);
@@ -148,6 +153,39 @@ fn passes(
 ) -> Result<bool> {
     let outcome = check_files(worker, files, run.check_at(point, Steps::All, timeout))?;
     Ok(outcome.is_none_or(|symptom| symptom.kind == SymptomKind::Undecided))
+}
+
+/// Whether the lines between two points stand for one change: no files in between satisfy only the first of them.
+fn is_one_commit(worker: &mut Worker<'_>, run: &Run, start: usize, end: usize) -> Result<bool> {
+    if end - start > COMMIT_OPERATIONS_MAX {
+        return Ok(false);
+    }
+    let mut accepts = |files: &Snapshot, position: u64| {
+        let check = Check { position, ..run.check_at(end, Steps::Recover, None) };
+        check_files(worker, files, check).map(|it| it.is_none())
+    };
+    let mut point = CrashPoint::at(&run.recording, Model::default(), start)?;
+    let mut line_ends = run.line_ends(run.position(start)..run.position(end));
+    line_ends.pop();
+    let mut splits = Vec::new();
+    for &split in line_ends.iter().step_by(line_ends.len().div_ceil(SPLITS_MAX).max(1)) {
+        if !accepts(&point.cached, split)? {
+            splits.push(split);
+        }
+    }
+    for index in start + 1..end {
+        let previous = point.cached.digest();
+        point.advance_to(index)?;
+        if point.cached.digest() == previous || accepts(&point.cached, run.position(end))? {
+            continue;
+        }
+        for &split in &splits {
+            if accepts(&point.cached, split)? {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
 }
 
 /// Returns the start of the workload, and each of its crash points that follows new output.

@@ -51,6 +51,14 @@ impl Run {
         String::from_utf8_lossy(bytes.unwrap_or_default()).lines().map(str::to_owned).collect()
     }
 
+    /// Returns the position after each line of a command's output between two positions.
+    pub(super) fn line_ends(&self, positions: Range<u64>) -> Vec<u64> {
+        positions
+            .filter(|it| self.output.get(*it as usize) == Some(&b'\n'))
+            .map(|it| it + 1)
+            .collect()
+    }
+
     /// Returns the lines between the previous crash point and `point`.
     pub(super) fn lines_before(&self, point: usize) -> Vec<String> {
         let previous = self.recording.operations[..point].iter().rfind(|it| !it.path().is_empty());

@@ -78,6 +78,16 @@ fn a_check_must_notice_the_loss_of_a_late_acknowledgement() {
 
 #[test]
 #[ignore = "slow tier"]
+fn one_commit_may_print_several_lines() {
+    let test = |workload: &str| json!({"setup": ": > log", "workload": workload, "check": HAS_ALL});
+    find(&test("seq 3 > new; sync new; mv new log; sync .; seq 3"), "", "sync .;", "");
+    let buffered =
+        test("for n in 1 2 3; do echo $n >> log; echo $n; done > lines; sync log; cat lines");
+    assert_has(&run(buffered, "", 2)["unknown"].to_string(), "flush each line");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn the_trace_has_acknowledgements_and_files_elsewhere_are_named() {
     let elsewhere = tempfile::NamedTempFile::new().unwrap();
     let elsewhere = elsewhere.path().canonicalize().unwrap().display().to_string();
