@@ -30,7 +30,7 @@ mod sync_watch;
 pub(crate) mod tasks;
 pub mod tier;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -82,6 +82,8 @@ pub struct Cluster {
     pub(crate) timeouts: Timeouts,
     /// Whether nodes record events and request traces, if their target can.
     records_events: bool,
+    /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
+    pub(crate) watched_disks: BTreeSet<String>,
 }
 
 /// A node that ended by itself.

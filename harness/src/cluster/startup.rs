@@ -60,6 +60,7 @@ impl Cluster {
             groups,
             timeouts,
             records_events,
+            watched_disks: std::collections::BTreeSet::new(),
         };
         let mut launches = Vec::new();
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {

@@ -21,20 +21,16 @@ impl OnDisk {
         for node in &self.nodes {
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.disk(node)?.locate_data()?;
-            let missed =
-                recovered_from.as_ref().or(written_instead.as_ref()).or(written_elsewhere.as_ref());
-            let remedy =
-                missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
-            let remedy = remedy.as_deref().unwrap_or(REMEDY);
             if let Some(file) = recovered_from {
-                let why = format!(
-                    "{node} recovered from {file}, which disk faults do not reach; {remedy}. \
-                     If it holds no data, list it in the target's `files`"
-                );
-                evidence.note(FaultWindow::NOT_COMPLETE, why);
+                cluster.watched_disks.remove(node);
+                evidence.note(FaultWindow::NOT_COMPLETE, describe_recovery(cluster, node, &file));
                 evidence.set_effective(false);
-            } else if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?)
-            {
+                continue;
+            }
+            cluster.watched_disks.insert(node.clone());
+            let remedy =
+                remedy(cluster, node, written_instead.as_deref().or(written_elsewhere.as_deref()));
+            if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?) {
                 let instead =
                     written_elsewhere.map(|it| format!(", but wrote {it}")).unwrap_or_default();
                 unused.push(format!(
@@ -57,6 +53,30 @@ impl OnDisk {
         }
         Ok(())
     }
+}
+
+/// Describes a node that has read back a file outside its disk only after its fault had ended. A node without a health
+/// check counts as ready before it has loaded its data, and others load it on demand.
+pub(crate) fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
+    for node in cluster.watched_disks.clone() {
+        if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
+            return Ok(Some(describe_recovery(cluster, &node, &file)));
+        }
+    }
+    Ok(None)
+}
+
+fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
+    let remedy = remedy(cluster, node, Some(file));
+    format!(
+        "{node} recovered from {file}, which disk faults do not reach; {remedy}. \
+         If it holds no data, list it in the target's `files`"
+    )
+}
+
+fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
+    let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
+    specific.unwrap_or_else(|| REMEDY.to_owned())
 }
 
 /// Whether the target has roles, and some node uses its disk. Other roles, such as routers, may then be stateless.

@@ -21,6 +21,7 @@ use super::worker::{complete, invoked};
 use super::workers::setup_operations;
 use super::working_phases::run_timeline;
 use crate::cluster::{Cluster, marks};
+use crate::faults::on_disk::find_late_recovery;
 
 /// Holds what outlives the phases.
 pub(super) struct Conductor<'r> {
@@ -84,6 +85,9 @@ impl<'r> Conductor<'r> {
         }
         await_stable_nodes(supervisor).await?;
         super::idle_replicas::record(supervisor)?;
+        if let Some(reason) = find_late_recovery(&mut supervisor.cluster)? {
+            recorder.lacks_evidence(&reason)?;
+        }
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
             recorder.note(&changes)?;
         }

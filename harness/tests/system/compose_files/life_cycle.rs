@@ -117,3 +117,25 @@ fn a_disk_fault_that_misses_data_on_a_shared_volume_is_no_evidence() {
     project.edit_suite("kill", "wipe");
     assert_has(&project.run(2), "volumes/shared/db");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn data_outside_the_disk_is_noticed_if_it_is_read_after_the_fault_has_ended() {
+    for (recovery, code) in [("cat /table", 2), ("echo 1 >/table", 0)] {
+        let project = project(&format!("
+  db: {{ <<: *shell, volumes: [./db:/db:ro, shared:/s, /own], command: ['/db; {recovery}; : >/s/loaded; exec sleep 600'] }}
+  peer: {{ <<: *shell, volumes: [shared:/s] }}"));
+        let wait = |file: &str| format!("until test -e {file}; do sleep 0.05; done");
+        let serve = "while echo 1 >>/table; do echo 1 >>/own/table; : >/s/written; sleep 0.1; done";
+        project.0.script("db", &format!("test -e /table || {serve}; {}", wait("/s/load")));
+        // The first write that it sees may have begun before the test.
+        let written = format!("rm -f /shared/written; {}\n", wait("/shared/written"));
+        project.0.script("tests/main/first_write", &written.repeat(2));
+        project.0.script(
+            "tests/main/eventually_load",
+            &format!(": >/shared/load; {}", wait("/shared/loaded")),
+        );
+        project.edit_suite("kill", "wipe");
+        assert_eq!(project.run(code).contains("db recovered from /table"), code == 2);
+    }
+}
