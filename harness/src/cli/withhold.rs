@@ -31,7 +31,9 @@ pub(super) struct SealOnDrop<'a>(pub(super) &'a Path);
 
 impl Drop for SealOnDrop<'_> {
     fn drop(&mut self) {
-        if let Err(error) = artifact::seal(self.0) {
+        let has_tokens = !workloads::exported::environment().is_empty();
+        let seal = if has_tokens { artifact::seal_with_data } else { artifact::seal };
+        if let Err(error) = seal(self.0) {
             print_error(&format!(
                 "warning: failed to mask secrets in {}: {error}",
                 self.0.display()

@@ -87,12 +87,22 @@ fn search(path: &Path) -> io::Result<Option<String>> {
 ///
 /// *Requires* that its verdict is decided, because patterns and checker commands must see the original logs.
 pub fn seal(run: &Path) -> io::Result<()> {
+    seal_parts(run, is_evidence)
+}
+
+/// Like [`seal`], but also searches the nodes' files and the volumes, for secrets that no later process knows.
+#[doc(hidden)]
+pub fn seal_with_data(run: &Path) -> io::Result<()> {
+    seal_parts(run, |_| true)
+}
+
+fn seal_parts(run: &Path, is_searched: fn(&Path) -> bool) -> io::Result<()> {
     let mut inventory = Inventory::load(run)?;
     for part in parts(run)? {
         let path = run.join(&part);
         if is_masked(&part) && path.is_file() {
             secrets::mask_file(&path)?;
-        } else if is_evidence(&part)
+        } else if is_searched(&part)
             // What cannot be read is searched again before it is packed or uploaded.
             && let Ok(Some(name)) = search(&path)
         {

@@ -30,9 +30,14 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
     let output = node.machine.run(command, limit).await.map_err(|error| {
         // The error quotes the output.
         let message = format!("{error:#}");
+        for (_, variable) in message.lines().filter_map(|it| it.split_once(EXPORT_PREFIX)) {
+            // The trace of `sh -x` may quote the value, and has it in other lines too.
+            let (name, value) = variable.split_once('=').unwrap_or_default();
+            secrets::add_secret(name, value.trim_matches('\''));
+        }
         let lines: Vec<_> =
             message.lines().filter_map(|it| it.split(EXPORT_PREFIX).next()).collect();
-        anyhow!(lines.join("\n"))
+        anyhow!(secrets::mask(&lines.join("\n")))
     })?;
     for variable in output.lines().filter_map(|it| it.strip_prefix(EXPORT_PREFIX)) {
         let (name, value) = variable.split_once('=').unwrap_or_default();

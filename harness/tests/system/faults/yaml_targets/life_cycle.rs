@@ -127,6 +127,25 @@ fn a_token_from_setup_reaches_after_start_nodes_and_clients_but_no_artifact() {
 
 #[test]
 #[ignore = "slow tier"]
+fn results_have_no_token_that_a_node_has_stored_or_a_failed_setup_has_traced() {
+    require::target(&["python3"]);
+    for (end, code, expected) in [("true", 1, "holds the secret JOIN"), ("false", 255, "key=****")]
+    {
+        let mut suite = restarting(": >up; exec sleep 600", "");
+        let target = &mut suite["cluster"]["target"];
+        target["setup"] =
+            shell(&format!("set -x; key=$(cat token); echo schism-export JOIN=$key; {end}"));
+        target["after-start"] = shell("printenv JOIN >{{data}}/key");
+        let here = prepare(&suite);
+        here.write("token", "made-up-4f9c27e1\n");
+        here.script("commands/parallel_driver_fail", "false");
+        assert_has(&here.schism("run suite.yaml --seed 1 --results out", code).both(), expected);
+        expect(here.program("grep").args(["-rf", "token", "out"]), 1);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_node_has_not_recovered_until_its_after_start_succeeds() {
     let script =
         format!("rm busy && exec sleep 600; : >busy; : >up; {}; exit 3", await_file("request"));
