@@ -21,6 +21,7 @@ pub(crate) mod marks;
 pub(crate) mod members;
 pub mod network;
 mod node;
+pub(crate) mod off_disk;
 pub(crate) mod probe;
 pub(crate) mod restarts;
 pub(crate) mod stall_watch;

@@ -1,6 +1,6 @@
 //! Builds a cluster: its network, and the files, images and host names of its nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -60,7 +60,7 @@ impl Cluster {
             groups,
             timeouts,
             records_events,
-            watched_disks: std::collections::BTreeSet::new(),
+            watched_disks: BTreeSet::new(),
         };
         let mut launches = Vec::new();
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {

@@ -26,7 +26,7 @@ mod join;
 mod kill;
 mod leave;
 mod lose_datacentre;
-pub(crate) mod on_disk;
+mod on_disk;
 mod out_of_files;
 mod partition;
 mod pause;

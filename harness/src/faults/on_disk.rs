@@ -3,10 +3,8 @@
 use checker::FaultWindow;
 
 use super::prelude::*;
+use crate::cluster::off_disk::{describe_recovery, remedy};
 use crate::cluster::{Cluster, DataLocation};
-
-const REMEDY: &str =
-    "keep the server's data in {{data}}, or in an image set `volume` to its directory";
 
 /// A fault of the disks of `nodes`.
 pub(super) struct OnDisk {
@@ -53,30 +51,6 @@ impl OnDisk {
         }
         Ok(())
     }
-}
-
-/// Describes a node that has read back a file outside its disk only after its fault had ended. A node without a health
-/// check counts as ready before it has loaded its data, and others load it on demand.
-pub(crate) fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
-    for node in cluster.watched_disks.clone() {
-        if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
-            return Ok(Some(describe_recovery(cluster, &node, &file)));
-        }
-    }
-    Ok(None)
-}
-
-fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
-    let remedy = remedy(cluster, node, Some(file));
-    format!(
-        "{node} recovered from {file}, which disk faults do not reach; {remedy}. \
-         If it holds no data, list it in the target's `files`"
-    )
-}
-
-fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
-    let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
-    specific.unwrap_or_else(|| REMEDY.to_owned())
 }
 
 /// Whether the target has roles, and some node uses its disk. Other roles, such as routers, may then be stateless.

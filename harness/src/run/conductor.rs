@@ -21,7 +21,7 @@ use super::worker::{complete, invoked};
 use super::workers::setup_operations;
 use super::working_phases::run_timeline;
 use crate::cluster::{Cluster, marks};
-use crate::faults::on_disk::find_late_recovery;
+use crate::cluster::off_disk::find_late_recovery;
 
 /// Holds what outlives the phases.
 pub(super) struct Conductor<'r> {
