@@ -115,7 +115,6 @@ impl Project {
                 .iter()
                 .any(|it| it.depends_on.contains(&(name.to_owned(), Condition::Healthy))),
             may_be_job: container.kind.is_node()
-                && !container.restart.always
                 && container.port.is_none()
                 && container.health_check()?.is_none(),
             start_period: Duration::from_secs(container.start_seconds),

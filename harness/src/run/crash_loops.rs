@@ -63,8 +63,16 @@ impl StabilityWatch {
         })
     }
 
-    /// Records a crash loop as a violation, unless a peer that is still down may be its cause.
+    /// Records a crash loop as a violation, unless it may be intended, or caused by a peer that is still down.
     async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
+        let node = &supervisor.cluster.nodes()[&crash.node];
+        let mut exits = node.supervision.tolerated.iter().filter(|it| it.time > self.start);
+        if node.launch.may_be_job && exits.all(|it| it.status.code == Some(0)) {
+            return supervisor.run.recorder.lacks_evidence(&format!(
+                "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
+                crash.node
+            ));
+        }
         let mut peers = supervisor.cluster.probes();
         peers.retain(|name, _| {
             let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();

@@ -172,7 +172,9 @@ impl Node {
             return Ok(());
         }
         ensure!(
-            status.code != Some(0) || !self.launch.may_be_job,
+            status.code != Some(0)
+                || !self.launch.may_be_job
+                || self.launch.restart == RestartPolicy::Always,
             "{} {status}. {}",
             self.probe.node.name,
             self.probe.target.deployment().job_hint

@@ -142,7 +142,8 @@ pub struct Launch {
     pub(crate) health_check: Option<Vec<String>>,
     /// How long the process must have run before the test begins.
     pub(crate) min_uptime: Duration,
-    /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, and no verdict.
+    /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, unless the node
+    /// always restarts.
     pub(crate) may_be_job: bool,
     /// Whether the node tests the others.
     pub(crate) is_workload: bool,

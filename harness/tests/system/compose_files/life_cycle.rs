@@ -72,6 +72,22 @@ fn a_restart_policy_restarts_a_service_and_hides_no_crash() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_periodic_task_is_not_accused_of_a_crash_loop() {
+    let project = project("
+  db: *shell
+  task: { <<: *shell, restart: always, volumes: [shared:/s], command: ['until test -e /s/load; do sleep 0.1; done; echo >>/s/rounds'] }");
+    project.0.script(
+        "tests/main/parallel_driver_idle",
+        ": >/shared/load; until test -e /shared/rounds; do sleep 0.1; done",
+    );
+    project.edit_suite("[client]", "[client], may-exit: [task]");
+    project.edit_suite("quiesce: 30s", "quiesce: 1s");
+    project.run(2);
+    assert_has(&project.0.read("runs/test/latest/history.jsonl"), "If it is a periodic task");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_service_that_just_ends_is_no_violation_and_a_failed_job_stops_the_run() {
     let services = |code| {
         format!("db: *shell\n  once: {{ <<: *shell, command: ['echo last words; exit {code}'] }}")
