@@ -20,8 +20,8 @@ use super::supervisor::Supervisor;
 use super::worker::{complete, invoked};
 use super::workers::setup_operations;
 use super::working_phases::run_timeline;
-use crate::cluster::{Cluster, marks};
 use crate::cluster::off_disk::find_late_recovery;
+use crate::cluster::{Cluster, marks};
 
 /// Holds what outlives the phases.
 pub(super) struct Conductor<'r> {
