@@ -30,10 +30,11 @@ DEADLOCK = 1213
 UNKNOWN_DATABASE = 1049
 
 COLUMNS = "(id VARBINARY(255) PRIMARY KEY, number BIGINT, list TEXT, KEY (number))"
+SCHEMA = f"CREATE TABLE IF NOT EXISTS item {COLUMNS}"
 
 
 class MySql(Client):
-    def __init__(self, host: str, port: int, timeout: float) -> None:
+    def __init__(self, host: str, port: int, timeout: float, has_replicas: bool = False) -> None:
         self.connection = pymysql.connect(
             host=host,
             port=port,
@@ -51,6 +52,9 @@ class MySql(Client):
         self.cursor = self.connection.cursor()
         self.isolation = ""
         self.is_replica = False
+        if has_replicas:
+            self.detect_replica()
+        self.open_database()
 
     def detect_replica(self) -> None:
         """`read_only` cannot tell: images leave it off, and it does not apply to root."""
@@ -59,8 +63,8 @@ class MySql(Client):
         except pymysql.ProgrammingError:
             self.is_replica = self.cursor.execute("SHOW SLAVE STATUS") > 0
 
-    def open_table(self) -> None:
-        """Creates the database and the table if they are missing. A replica must receive them."""
+    def open_database(self) -> None:
+        """Creates the database if it is missing. A replica must receive it."""
         database = LOGIN.get("database", "schism")
         try:
             self.connection.select_db(database)
@@ -69,8 +73,10 @@ class MySql(Client):
                 raise
             self.cursor.execute(f"CREATE DATABASE IF NOT EXISTS `{database.replace('`', '``')}`")
             self.connection.select_db(database)
+
+    def open_table(self) -> None:
         if not self.is_replica and not self.cursor.execute("SHOW TABLES LIKE 'item'"):
-            self.cursor.execute(f"CREATE TABLE IF NOT EXISTS item {COLUMNS}")
+            self.cursor.execute(SCHEMA)
 
     def is_connected(self) -> bool:
         # Schism then moves the client to the next node.
@@ -179,9 +185,7 @@ class MySql(Client):
 
 
 def connect(host: str, port: int, timeout: float, has_replicas: bool = False) -> MySql:
-    client = MySql(host, port, timeout)
-    if has_replicas:
-        client.detect_replica()
+    client = MySql(host, port, timeout, has_replicas)
     client.open_table()
     return client
 
