@@ -26,6 +26,9 @@ pub(super) struct Inventory {
     pub(super) secrets: BTreeMap<PathBuf, String>,
     /// Copies of the user's own files, which may hold secrets that are not known.
     pub(super) private_copies: BTreeSet<PathBuf>,
+    /// The name of an exported token, until the only process that knows its value has sealed the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unsealed_token: Option<String>,
     /// Where the run is with all its files, if some were withheld here.
     pub(super) complete_copy: Option<PathBuf>,
 }
@@ -54,6 +57,12 @@ pub fn record_private_copy(run: &Path, path: &Path) -> io::Result<()> {
     let mut inventory = Inventory::load(run)?;
     let is_new = path.strip_prefix(run).is_ok_and(|it| inventory.private_copies.insert(it.into()));
     if is_new && run.is_dir() { inventory.save(run) } else { Ok(()) }
+}
+
+/// Records that any file of `run` may hold the token `name`, until [`super::seal_with_data`] has searched them.
+#[doc(hidden)]
+pub fn record_token(run: &Path, name: &str) -> io::Result<()> {
+    Inventory { unsealed_token: Some(name.to_owned()), ..Inventory::load(run)? }.save(run)
 }
 
 /// Returns the directory on this machine that also has the withheld files of `run`, or else `run`.

@@ -36,6 +36,12 @@ impl Screen {
         }
     }
 
+    /// Returns why neither masking nor searching is possible: the run was killed, or ran in a guest.
+    pub(crate) fn token_objection(&self) -> Option<String> {
+        let name = self.inventory.unsealed_token.as_ref()?;
+        Some(format!("may hold the token {name}, whose value is no longer known"))
+    }
+
     /// Returns why a part of the run must not be uploaded.
     pub(super) fn objection(&self, part: &Path) -> Option<String> {
         if self.inventory.private_copies.iter().any(|it| it.starts_with(part)) {
@@ -93,7 +99,8 @@ pub fn seal(run: &Path) -> io::Result<()> {
 /// Like [`seal`], but also searches the nodes' files and the volumes, for secrets that no later process knows.
 #[doc(hidden)]
 pub fn seal_with_data(run: &Path) -> io::Result<()> {
-    seal_parts(run, |_| true)
+    seal_parts(run, |_| true)?;
+    Inventory { unsealed_token: None, ..Inventory::load(run)? }.save(run)
 }
 
 fn seal_parts(run: &Path, is_searched: fn(&Path) -> bool) -> io::Result<()> {

@@ -42,11 +42,15 @@ fn withhold_from_run(run: &Path, private: Option<&Path>) -> io::Result<Vec<Withh
     let mut withheld = Vec::new();
     for part in parts(run)? {
         let path = run.join(&part);
-        if is_masked(&part) && path.is_file() {
+        let is_log = is_masked(&part) && path.is_file();
+        if is_log {
             secrets::mask_file(&path)?;
-        } else if let Some(private) = private
-            && let Some(reason) = screen.objection(&part)
-        {
+        }
+        let Some(private) = private else { continue };
+        // The plan is older than any token.
+        let token = screen.token_objection().filter(|_| part != Path::new("plan.yaml"));
+        let objection = if is_log { token } else { token.or_else(|| screen.objection(&part)) };
+        if let Some(reason) = objection {
             transfer(["mv", "-T"], &path, &private.join(&part))?;
             withheld.push(Withheld { path, reason });
         }

@@ -9,6 +9,9 @@ use crate::artifact::{self, Screen};
 impl Bundle {
     /// Leaves out the files that hold a secret. Fails for a crash state or a recording, which is useless in part.
     pub fn withhold_secrets(&mut self, screen: &Screen) -> io::Result<()> {
+        if let Some(reason) = screen.token_objection() {
+            return Err(io::Error::other(format!("the run {reason}; --include-secrets packs it")));
+        }
         let has_data = self.entries.iter().any(|(_, it)| matches!(it, Content::Data(_)));
         for (name, content) in std::mem::take(&mut self.entries) {
             let secret = match &content {

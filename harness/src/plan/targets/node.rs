@@ -67,6 +67,7 @@ impl NodeContext {
             "{} exports a variable that is not NAME=value, with letters, digits and `_` in NAME",
             self.name
         );
+        results::artifact::record_token(self.run_directory(), name)?;
         workloads::exported::set(name, value);
         Ok(())
     }

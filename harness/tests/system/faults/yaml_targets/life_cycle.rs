@@ -145,6 +145,16 @@ fn results_have_no_token_that_a_node_has_stored_or_a_failed_setup_has_traced() {
 }
 
 #[test]
+fn the_logs_of_a_run_that_ended_before_masking_its_token_are_withheld() {
+    let here = prepare(&restarting("true", ""));
+    here.write("out/run/nodes/n1/node.log", "joined with made-up-4f9c27e1\n");
+    results::artifact::record_token(&here.path("out/run"), "JOIN").unwrap();
+    assert_has(&here.schism("withhold out", 0).both(), "may hold the token JOIN");
+    expect(here.program("grep").args(["-r", "made-up", "out"]), 1);
+    expect(here.program("grep").args(["-r", "made-up", "runs/withheld"]), 0);
+}
+
+#[test]
 #[ignore = "slow tier"]
 fn a_node_has_not_recovered_until_its_after_start_succeeds() {
     let script =
