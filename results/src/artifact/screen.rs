@@ -100,7 +100,9 @@ pub fn seal(run: &Path) -> io::Result<()> {
 #[doc(hidden)]
 pub fn seal_with_data(run: &Path) -> io::Result<()> {
     seal_parts(run, |_| true)?;
-    Inventory { unsealed_token: None, ..Inventory::load(run)? }.save(run)
+    let mut inventory = Inventory::load(run)?;
+    inventory.unsealed_token = None;
+    inventory.save(run)
 }
 
 fn seal_parts(run: &Path, is_searched: fn(&Path) -> bool) -> io::Result<()> {
