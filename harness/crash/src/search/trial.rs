@@ -148,7 +148,7 @@ impl<'a> Trial<'a> {
         for _ in 0..INTERRUPTED_RECORDINGS_MAX {
             match record(options.clone()) {
                 Err(error) if error.is::<InterruptedCall>() => {
-                    std::fs::remove_dir_all(&options.directory)?
+                    std::fs::remove_dir_all(&options.directory)?;
                 }
                 result => return result,
             }
