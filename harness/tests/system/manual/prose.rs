@@ -28,10 +28,13 @@ fn every_relative_link_leads_to_a_file_and_a_heading() {
 }
 
 #[test]
-fn the_readme_lists_every_page() {
+fn every_page_is_listed_in_the_readme_or_in_the_findings() {
+    let findings = Page::read(project("docs/findings.md"));
     let readme = Page::read(project("README.md"));
     for page in Page::all() {
-        if let Ok(name) = page.path.strip_prefix(project("docs")) {
+        if let Ok(name) = page.path.strip_prefix(project("docs/findings")) {
+            assert_has(&findings.prose, &format!("(findings/{}", name.display()));
+        } else if let Ok(name) = page.path.strip_prefix(project("docs")) {
             assert_has(&readme.prose, &format!("(docs/{})", name.display()));
         }
     }
