@@ -100,7 +100,12 @@ pub struct Crash {
 
 impl From<&Crash> for checker::notes::Crash {
     fn from(Crash { node, status, end_of_log }: &Crash) -> Self {
-        Self { node: node.clone(), status: status.clone(), last_output: end_of_log.clone() }
+        Self {
+            node: node.clone(),
+            status: status.clone(),
+            cause: None,
+            last_output: end_of_log.clone(),
+        }
     }
 }
 

@@ -6,11 +6,12 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use checker::notes::Crash;
 use tokio::time::{Instant, sleep};
 
 use super::GLANCE;
 use super::supervisor::Supervisor;
-use crate::cluster::{Crash, catch_up};
+use crate::cluster::catch_up;
 
 /// Allows for uptimes that vary, together with a factor of 1.5.
 const UPTIME_MARGIN: Duration = Duration::from_secs(1);
@@ -59,7 +60,8 @@ impl StabilityWatch {
         (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
             node: name.to_owned(),
             status: format!("{} in a crash loop, while no fault was active", last.status),
-            end_of_log: last.end_of_log.clone(),
+            cause: last.ending.cause.clone(),
+            last_output: last.ending.excerpt.clone(),
         })
     }
 
@@ -80,7 +82,7 @@ impl StabilityWatch {
                 && !dependencies.is_some_and(|it| it.contains_key(&crash.node))
         });
         match catch_up::lag(&catch_up::ask(&peers).await) {
-            None => supervisor.nemesis.crashed(crash),
+            None => supervisor.nemesis.record_crash(crash),
             Some(why) => supervisor
                 .run
                 .recorder

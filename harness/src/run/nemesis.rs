@@ -174,7 +174,11 @@ impl Nemesis {
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
     pub fn crashed(&mut self, crash: &crate::cluster::Crash) -> Result<()> {
-        self.recorder.note(&Crash::from(crash))?;
+        self.record_crash(&crash.into())
+    }
+
+    pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
+        self.recorder.note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
         let fell = |_: &u64, it: &mut ActiveFault| {
             it.wiped().is_none() && it.started.contains(&crash.node)
@@ -182,7 +186,7 @@ impl Nemesis {
         let fallen: Vec<_> = self.recovering.extract_if(.., fell).collect();
         fallen.into_iter().try_for_each(|(_, mut state)| {
             let told =
-                format!("{} {}; last log output: {}", crash.node, crash.status, crash.end_of_log);
+                format!("{} {}; last log output: {}", crash.node, crash.status, crash.last_output);
             state.evidence.note("after its restart", told);
             self.ended(&state)
         })
@@ -299,11 +303,11 @@ impl Nemesis {
                 None => sleep(POLL_INTERVAL).await,
             }
             self.follow_changes(cluster).await?;
-            cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
+            cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
             cluster.supervise().await?;
         }
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
-        cluster.crashes()?.iter().try_for_each(|crash| self.crashed(crash))?;
+        cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
         let standings = catch_up::ask(&cluster.probes()).await;
         let left: Vec<_> =
             self.recovering.extract_if(.., |_, state| !state.ends_by_itself()).collect();

@@ -10,8 +10,8 @@ use super::context::RunContext;
 use super::failover::Failover;
 use super::nemesis::Nemesis;
 use super::seat::Node;
+use crate::cluster::Cluster;
 use crate::cluster::members::survey;
-use crate::cluster::{Cluster, Crash};
 use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
@@ -58,14 +58,14 @@ impl<'r> Supervisor<'r> {
 
     /// Records the nodes that have exited unexpectedly since the last call.
     pub(super) fn record_crashes(&mut self) -> Result<()> {
-        for crash in self.cluster.crashes()? {
-            self.nemesis.crashed(&crash)?;
+        for crash in self.cluster.take_crashes()? {
+            self.nemesis.record_crash(&crash)?;
             // The verdict of a session may be hours away.
             if self.run.session.is_some() {
-                let Crash { node, status, end_of_log } = crash;
+                let checker::notes::Crash { node, status, last_output, .. } = crash;
                 self.run
                     .progress
-                    .warn(&format!("{node} has crashed: {status}; end of its log: {end_of_log}"));
+                    .warn(&format!("{node} has crashed: {status}; end of its log: {last_output}"));
             }
         }
         Ok(())

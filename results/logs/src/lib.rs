@@ -6,6 +6,7 @@
 mod colours;
 pub mod escape;
 mod excerpt;
+mod fatal;
 mod forward;
 mod matcher;
 mod reader;
@@ -13,6 +14,7 @@ mod search;
 mod watcher;
 
 pub use excerpt::{head, last_line, tail, tail_of};
+pub use fatal::Ending;
 pub use forward::Forwarder;
 pub use reader::{LINE_BYTES_MAX, Line, LogReader};
 pub use search::{Example, Matches, Search};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use checker::Finding;
+use checker::{Crashes, Finding};
 use itertools::Itertools as _;
 use serde::Serialize;
 
@@ -80,9 +80,10 @@ pub(super) fn fingerprint(findings: &[Finding]) -> String {
             symptoms.insert((checker, "", without_digits(&finding.summary)));
         }
         for anomaly in &finding.anomalies {
-            // Only their text tells crashes, assertions and failed commands apart.
+            // Only their text tells assertions and failed commands apart.
             let text = if anomaly.witness.len() <= 1 { &anomaly.because } else { "" };
-            symptoms.insert((checker, &anomaly.name, without_digits(text)));
+            let signature = Crashes::signature(text).unwrap_or_else(|| without_digits(text));
+            symptoms.insert((checker, &anomaly.name, signature));
         }
     }
     format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(symptoms))

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use checker::Crashes;
 use regex_lite::Regex;
 
 /// An exit status, which is constant and captured; a masked secret; a directory; a word with a digit, or a list of such words.
@@ -30,13 +31,16 @@ const LINE_SEPARATOR: &str = " / ";
 
 /// Whether `pattern` occurs in `message`, and not only in what a server logged before its last fatal error.
 pub(super) fn is_match(pattern: &Regex, message: &str) -> bool {
-    let Some(before) = BEFORE_OUTPUT.find(message) else { return pattern.is_match(message) };
-    let (exit, output) = message.split_at(before.end());
+    let cause = Crashes::cause_in(message).map(|it| format!(". Cause: {it}"));
+    let logged = message.replacen(&cause.unwrap_or_default(), "", 1);
+    let Some(before) = BEFORE_OUTPUT.find(&logged) else { return pattern.is_match(message) };
+    let (exit, output) = logged.split_at(before.end());
     let lines: Vec<&str> = output.split(LINE_SEPARATOR).collect();
     let (earlier, fatal) = lines.split_at(last_fatal_error(&lines));
     let occurs_in =
         |lines: &[&str]| pattern.is_match(&format!("{exit}{}", lines.join(LINE_SEPARATOR)));
-    pattern.is_match(message) && (occurs_in(fatal) || !occurs_in(earlier))
+    (pattern.is_match(message) || pattern.is_match(&logged))
+        && (occurs_in(fatal) || !occurs_in(earlier))
 }
 
 /// Returns the line at which the last fatal error begins, or 0 if there is none.
@@ -47,7 +51,7 @@ fn last_fatal_error(lines: &[&str]) -> usize {
 }
 
 /// Splits `message` at its times, numbers, node names and directories. Of a crashed node's output, only the
-/// lines about fatal errors remain, or else the last.
+/// cause remains, or else the lines about fatal errors, or else the last.
 pub(crate) fn constant_parts(message: &str) -> Vec<String> {
     parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
 }
@@ -58,6 +62,9 @@ fn parts(message: &str) -> Vec<&str> {
     };
     let status = exit.rsplit(" into the run it ").next().unwrap_or(exit);
     // The empty part stands for the rest of the output.
+    if Crashes::cause_in(message).is_some() {
+        return [split(status), vec!["Its last output", ""]].concat();
+    }
     [status]
         .into_iter()
         .chain(fatal_lines(output).into_iter().flat_map(split))

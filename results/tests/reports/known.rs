@@ -128,6 +128,23 @@ fn the_entry_for_a_crash_matches_its_recurrence_and_no_other_crash() {
 }
 
 #[test]
+fn the_entry_for_a_crash_with_a_cause_matches_only_that_cause() {
+    let crash = |cause: &str| {
+        let value = json!({"node": "n1", "status": "exited with code 2", "cause": cause, "last words": "panic: nil / wal.go:9"});
+        let event =
+            json!({"time": 1, "process": "nemesis", "type": "info", "f": "crash", "value": value});
+        [Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())]
+    };
+    let entries = suggested(&crash("panic: nil at /a/wal.go:7"));
+    for (cause, conclusion) in
+        [("panic: nil at /b/wal.go:8", Valid), ("panic: nil at /a/vote.go:7", Invalid)]
+    {
+        let known = KnownOutcome::of_run(&entries, &crash(cause), false).unwrap();
+        assert_eq!(known.conclusion, conclusion, "{entries:?}");
+    }
+}
+
+#[test]
 fn a_message_before_another_fatal_error_does_not_make_a_crash_known() {
     for exit in [
         "it exited with code 2. Its last output was: ",

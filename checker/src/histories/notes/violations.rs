@@ -14,6 +14,9 @@ pub struct Crash {
     pub node: String,
     /// How its process ended, such as `exited with code 101`.
     pub status: String,
+    /// The failed assertion, panic or other fatal message in its log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
     /// The end of its log.
     #[serde(rename = "last words")]
     pub last_output: String,
@@ -26,7 +29,7 @@ impl RunNote for Crash {
 
 impl Default for Crash {
     fn default() -> Crash {
-        Crash { node: unknown(), status: unknown(), last_output: unknown() }
+        Crash { node: unknown(), status: unknown(), cause: None, last_output: unknown() }
     }
 }
 

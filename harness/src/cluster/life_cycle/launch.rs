@@ -282,7 +282,7 @@ impl Node {
     fn failed_start(&mut self) -> Result<Option<String>> {
         self.handle_exit()?;
         let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };
-        let mut why = format!("it {}; end of its log: {}", exit.status, exit.end_of_log);
+        let mut why = format!("it {}; end of its log: {}", exit.status, exit.ending.excerpt);
         let hint = self.probe.target.deployment().job_hint;
         if exit.status.code == Some(0) && !exit.is_during_test && !hint.is_empty() {
             why.extend([". ", hint]);

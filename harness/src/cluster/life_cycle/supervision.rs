@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use checker::notes;
 use futures_util::future::BoxFuture;
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, timeout};
@@ -52,7 +53,7 @@ struct Backoff {
 /// An exit that no fault has caused.
 pub(crate) struct Exit {
     pub(crate) status: ExitEvidence,
-    pub(crate) end_of_log: String,
+    pub(crate) ending: logs::Ending,
     pub(crate) time: Instant,
     pub(crate) uptime: Duration,
     pub(crate) is_during_test: bool,
@@ -92,13 +93,26 @@ impl Cluster {
     /// Returns nodes that ended by themselves and without a fault that explains it. Each is
     /// returned once.
     pub fn crashes(&mut self) -> Result<Vec<Crash>> {
+        let notes = self.take_crashes()?.into_iter();
+        Ok(notes
+            .map(|it| Crash { node: it.node, status: it.status, end_of_log: it.last_output })
+            .collect())
+    }
+
+    /// Returns the [crashes](Self::crashes) with their causes, as the history records them.
+    pub(crate) fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
             node.handle_exit()?;
-            for Exit { status, end_of_log, .. } in node.supervision.crashes.drain(..) {
+            for Exit { status, ending, .. } in node.supervision.crashes.drain(..) {
                 // This file is only for people who read the logs. What counts is recorded in the history.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
-                crashes.push(Crash { node: name.clone(), status: status.to_string(), end_of_log });
+                crashes.push(notes::Crash {
+                    node: name.clone(),
+                    status: status.to_string(),
+                    cause: ending.cause,
+                    last_output: ending.excerpt,
+                });
             }
         }
         Ok(crashes)
@@ -180,13 +194,8 @@ impl Node {
             self.probe.target.deployment().job_hint
         );
         let is_during_test = self.supervision.has_test_begun;
-        let exit = Exit {
-            status,
-            end_of_log: self.end_of_log(),
-            time: Instant::now(),
-            uptime,
-            is_during_test,
-        };
+        let exit =
+            Exit { status, ending: self.ending(), time: Instant::now(), uptime, is_during_test };
         let is_allowed = status.code.is_some_and(|code| self.launch.may_exit.allows(code));
         if is_restarting && (is_allowed || !is_during_test) {
             self.supervision.tolerated.push(exit);

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use checker::notes::{Crash, CrashRecovery, CrashState};
+use checker::notes::{CrashRecovery, CrashState};
 use checker::{Budget, Function, History, Value, Verdict};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
 use itertools::Itertools as _;
@@ -153,7 +153,7 @@ impl Server {
     pub(super) async fn kill(&mut self) -> Result<()> {
         self.session.disconnect();
         self.cluster.kill(std::slice::from_ref(&self.session.node)).await?;
-        self.cluster.crashes().map(drop)
+        self.cluster.take_crashes().map(drop)
     }
 
     async fn start(&mut self) -> Result<()> {
@@ -170,15 +170,15 @@ impl Server {
 
     /// Records an exit of the server during the workload.
     pub(super) fn record_crash(&mut self) -> Result<()> {
-        for crash in &self.cluster.crashes()? {
-            self.session.note(&Crash::from(crash));
+        for crash in &self.cluster.take_crashes()? {
+            self.session.note(crash);
         }
         Ok(())
     }
 
     fn require_no_crash(&mut self) -> Result<()> {
-        let Some(crash) = self.cluster.crashes()?.pop() else { return Ok(()) };
-        bail!(Stop::Failed(symptom::describe_crash(&Crash::from(&crash))))
+        let Some(crash) = self.cluster.take_crashes()?.pop() else { return Ok(()) };
+        bail!(Stop::Failed(symptom::describe_crash(&crash)))
     }
 
     fn log_tail(&self) -> String {

@@ -25,3 +25,30 @@ fn a_node_that_the_nemesis_killed_is_none() {
     );
     assert_eq!(finding.verdict, Verdict::Valid);
 }
+
+#[test]
+fn crashes_have_the_same_signature_only_if_they_have_the_same_cause() {
+    let signature = |run: u32, cause: Option<&str>| {
+        let value = serde_json::json!({
+            "node": format!("n{run}"),
+            "status": "was killed by signal 11 (SIGSEGV)",
+            "cause": cause.map(|it| it.replace('#', &run.to_string())),
+            "last words": "serving".repeat(run as usize),
+        });
+        let event = serde_json::json!({"time": run, "process": "nemesis", "type": "info", "f": "crash", "value": value});
+        Crashes::signature(&judged(&format!("{event}\n")).anomalies[0].because).unwrap()
+    };
+    let mut seen = std::collections::BTreeSet::new();
+    for cause in [
+        None,
+        Some("panicked at /runs/#/wal.rs:7:1: no entry # from 10.0.0.#:80"),
+        Some("panicked at /runs/#/wal.rs:9:1: no entry # from 10.0.0.#:80"),
+        Some("KeyError: # at \"db.py\", line 7, in load"),
+        Some("KeyError: # at \"db.py\", line 9, in load"),
+        Some("Assertion `is_sorted' failed in line #."),
+        Some("Assertion `is_synced' failed in line #."),
+    ] {
+        assert_eq!(signature(1, cause), signature(2, cause));
+        assert!(seen.insert(signature(1, cause)), "{cause:?}");
+    }
+}
