@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [cases, simulation, kills, recording, disk-model, semver, mutants, fuzz, peers, targets, findings]
+        stage: [cases, simulation, kills, recording, disk-model, calibration, semver, mutants, fuzz, peers, targets, findings]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.

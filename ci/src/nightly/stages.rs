@@ -41,6 +41,12 @@ pub(super) const STAGES: &[Stage] = &[
         run: compare_disk_model,
     },
     Stage {
+        name: "calibration",
+        about: "each defect must be found without a retry, nine times in ten; filters: a fault, defect, launch",
+        prerequisites: &[Prerequisite::NAMESPACES],
+        run: measure_calibration,
+    },
+    Stage {
         name: "semver",
         about: "`cargo ci semver`; filters: crates, baselines",
         prerequisites: &[Prerequisite::SEMVER_CHECKS],
@@ -112,6 +118,7 @@ struct Size {
 }
 
 const SEEDS: Size = Size { variable: "SCHISM_TEST_SEEDS", short: 1_000, full: 10_000 };
+const CALIBRATION_SEEDS: Size = Size { short: 10, full: 30, ..SEEDS };
 const KILLS: Size = Size { variable: "SCHISM_TEST_KILLS", short: 8, full: 100 };
 const CUT_OFFS: Size = Size { variable: "SCHISM_TEST_CUT_OFFS", short: 50, full: 500 };
 const FUZZ_SECONDS: Size = Size { variable: "SCHISM_TEST_FUZZ_SECONDS", short: 10, full: 600 };
@@ -157,6 +164,13 @@ fn compare_disk_model(job: &Job<'_>) -> Result<()> {
             .arg("--nocapture")
             .env(CUT_OFFS.variable, CUT_OFFS.choose(job)))
     })
+}
+
+fn measure_calibration(job: &Job<'_>) -> Result<()> {
+    run(test_command(job, "--release --test system", "calibration::nightly::")?
+        .arg("--nocapture")
+        .env("SCHISM_TEST_CALIBRATION", job.filters.join(" "))
+        .env(CALIBRATION_SEEDS.variable, CALIBRATION_SEEDS.choose(job)))
 }
 
 /// Builds test binaries, and returns the command that runs their tests of both tiers.

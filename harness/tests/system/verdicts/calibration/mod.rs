@@ -1,6 +1,7 @@
 //! Every fault must expose a defect, and raise no false alarm. `ci/calibration` has the table.
 
 mod case;
+mod nightly;
 mod objects;
 mod table;
 
@@ -29,7 +30,7 @@ const NEED_ONE_LAUNCH: &str = "partition impair hold client-partition pause out-
 pub(super) fn workspace() -> Workspace {
     require::target(&["python3"]);
     let workspace = Workspace::new();
-    for file in ["server.py", "objects.py", "replicator.py", "client.py"] {
+    for file in ["server.py", "objects.py", "replicator.py", "client.py", "objects.yaml"] {
         fs::copy(project("ci/calibration").join(file), workspace.path(file)).unwrap();
     }
     workspace
@@ -80,24 +81,17 @@ fn the_manual_shows_the_calibration_table() {
 #[test]
 #[ignore = "slow tier"]
 fn every_defect_is_found_and_every_control_run_is_valid() {
-    require::fuse();
-    require::compose();
-    let here = workspace();
-    expect(&mut here.program(project("ci/calibration/sets/build.sh")), 0);
-    let (table, selection) = (Table::read(), env::var(SELECTION).unwrap_or_default());
-    let mut lines = Vec::new();
-    for row in &table.rows {
-        for launch in &row.launches {
-            let names = [row.fault.as_deref().unwrap_or("none"), &row.defect, launch];
-            if selection.split_whitespace().all(|word| names.contains(&word)) {
-                lines.push((names, table.cases(row, launch)));
-            }
-        }
-    }
+    let here = workspace_with_c_server();
+    let table = Table::read();
+    let launches = selected_launches(&table).into_iter();
+    let lines =
+        launches.map(|(row, launch)| (row.names(launch), table.cases(row, launch))).collect_vec();
     assert!(!lines.is_empty(), "{SELECTION} selects no row");
     let cases = lines.iter().flat_map(|(_, cases)| cases).map(|(_, case)| case);
     // The longest runs are at the end of the table, and start first.
-    let results = run_all(&here, cases.rev().unique().collect());
+    let cases = cases.rev().unique().collect_vec();
+    let results: HashMap<&Case, _> =
+        run_all(&cases, |&case, name| (case, case.run(&here, name))).into_iter().collect();
     for ([fault, defect, launch], cases) in &lines {
         let cells = cases.iter().map(|(label, case)| match &results[case] {
             Ok(verdicts) => format!("{label}: {verdicts}"),
@@ -108,14 +102,30 @@ fn every_defect_is_found_and_every_control_run_is_valid() {
     assert!(results.values().all(Result::is_ok), "repeat a row with {SELECTION}='FAULT LAUNCH'");
 }
 
-fn run_all<'a>(
-    here: &Workspace,
-    cases: Vec<&'a Case>,
-) -> HashMap<&'a Case, Result<String, String>> {
-    let queue = Mutex::new(cases.into_iter().enumerate());
+fn workspace_with_c_server() -> Workspace {
+    require::fuse();
+    require::compose();
+    let here = workspace();
+    expect(&mut here.program(project("ci/calibration/sets/build.sh")), 0);
+    here
+}
+
+fn is_selected(names: &[&str]) -> bool {
+    env::var(SELECTION).unwrap_or_default().split_whitespace().all(|word| names.contains(&word))
+}
+
+fn selected_launches(table: &Table) -> Vec<(&Row, &str)> {
+    let all =
+        table.rows.iter().flat_map(|row| row.launches.iter().map(move |it| (row, it.as_str())));
+    all.filter(|(row, launch)| is_selected(&row.names(launch))).collect()
+}
+
+/// Calls `run` with each case and a unique name, and returns the results in any order.
+fn run_all<C: Sync, R: Send>(cases: &[C], run: impl Fn(&C, &str) -> R + Sync) -> Vec<R> {
+    let queue = Mutex::new(cases.iter().enumerate());
     let work = || {
         let cases = std::iter::from_fn(|| queue.lock().unwrap().next());
-        cases.map(|(index, case)| (case, case.run(here, &format!("case-{index}")))).collect_vec()
+        cases.map(|(index, case)| run(case, &format!("case-{index}"))).collect_vec()
     };
     thread::scope(|scope| {
         let workers = [(); CONCURRENT_RUNS].map(|()| scope.spawn(work));

@@ -25,13 +25,26 @@ pub(super) struct Row {
     pub(super) fault: Option<String>,
     #[serde(default)]
     options: Map<String, Value>,
-    seconds: Option<u32>,
+    seconds: Option<usize>,
     pub(super) defect: String,
     pub(super) found_by: String,
     pub(super) survives: Option<String>,
     #[serde(default = "native_launches")]
     pub(super) launches: Vec<String>,
     suite: Option<Value>,
+}
+
+impl Row {
+    /// Returns the words that select a launch of this row.
+    pub(super) fn names<'a>(&'a self, launch: &'a str) -> [&'a str; 3] {
+        [self.fault.as_deref().unwrap_or("none"), &self.defect, launch]
+    }
+
+    /// Returns the names and the options, in which alone some rows differ.
+    pub(super) fn title(&self, launch: &str) -> String {
+        let names = self.names(launch).join(" ");
+        if self.options.is_empty() { names } else { format!("{names} {}", json!(self.options)) }
+    }
 }
 
 /// Returns the ways to start the C server.
