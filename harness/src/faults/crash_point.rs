@@ -59,6 +59,9 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(min = 1))]
         pub(crate) nth: Option<u64>,
+        /// Counts 32 of the node's frequent operations, such as log appends, as one; default: false.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(crate) prefer_rare: bool,
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
@@ -105,7 +108,7 @@ impl CrashPointSpec {
         CrashPointAct {
             node,
             by: by.unwrap_or_default(),
-            before: Breakpoint { pattern, shape: None, nth, hold },
+            before: Breakpoint { pattern, shape: None, nth, prefers_rare: self.prefer_rare, hold },
             run,
             recovery,
             state: None,
@@ -203,7 +206,8 @@ impl Fault for CrashPoint {
         let Some(nth) = nth else { return format!("{node}: {by} at the end") };
         let operation = shape.clone().unwrap_or_else(|| pattern.to_string());
         let when = if act.recovery { " after a restart" } else { "" };
-        format!("{node}: {by} before {operation} #{nth}{when}")
+        let rare = if act.before.prefers_rare { "rare " } else { "" };
+        format!("{node}: {by} before {rare}{operation} #{nth}{when}")
     }
 
     fn action(act: CrashPointAct) -> impl Executable {

@@ -73,6 +73,9 @@ pub struct Breakpoint {
     pub shape: Option<String>,
     /// Counted from 1. `None`: operations are only counted.
     pub nth: Option<u64>,
+    /// Whether operations that the server makes all the time count only as a fraction of one.
+    #[serde(rename = "prefer-rare", skip_serializing_if = "std::ops::Not::not")]
+    pub prefers_rare: bool,
     /// How long the operation blocks before the kill.
     #[serde(with = "duration")]
     pub hold: Duration,

@@ -176,6 +176,7 @@ impl CrashPointsArguments {
         });
         let lasting = Duration::from_secs(2);
         let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
+        spec.prefer_rare = false;
         if self.recovery || !self.command.is_empty() {
             (spec.recovery, spec.run) = (self.recovery, self.command.clone());
         }

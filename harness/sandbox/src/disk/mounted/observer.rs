@@ -3,7 +3,7 @@
 //! The thread that serves the operation sends the signals, while all other changes wait. A killed process
 //! waits for its FUSE requests, so they are then answered with an error that it never sees.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -16,6 +16,10 @@ use crate::process::Killer;
 
 /// Bounds the shapes of a server whose random file names are not recognized.
 const SHAPES_MAX: usize = 256;
+/// A shape is rare if another has occurred at least this many times as often.
+const RARITY: u64 = 8;
+/// Where rare operations are preferred, so many others count as one. A server without rare ones still crashes.
+const FULL_WEIGHT: u64 = 32;
 
 /// Sees each operation that changes a mounted disk, before it is carried out.
 #[derive(Default)]
@@ -25,7 +29,8 @@ pub struct Observer {
 
 #[derive(Default)]
 struct State {
-    shapes: BTreeSet<String>,
+    /// How often each has occurred.
+    shapes: BTreeMap<String, u64>,
     counters: Vec<Counter>,
     /// By the number of their fault.
     armed: BTreeMap<u64, Armed>,
@@ -38,6 +43,8 @@ struct State {
 struct Armed {
     breakpoint: Breakpoint,
     counter: Counter,
+    /// The total weight of the matching operations.
+    weight: u64,
     trace: Trace,
 }
 
@@ -52,14 +59,16 @@ pub struct Trace {
 
 impl Armed {
     /// Counts `call` if it matches, and returns whether it hits the breakpoint.
-    fn add(&mut self, call: &Call, shape: &str) -> bool {
+    fn add(&mut self, call: &Call, shape: &str, is_rare: bool) -> bool {
         if self.breakpoint.shape.as_ref().is_some_and(|it| it != shape) || !self.counter.add(call) {
             return false;
         }
         let shapes = &mut self.trace.shapes;
         let has_room = shapes.len() < SHAPES_MAX || shapes.contains_key(shape);
         *shapes.entry(if has_room { shape } else { "others" }.to_owned()).or_default() += 1;
-        self.breakpoint.nth == Some(self.counter.count)
+        let next = self.weight / FULL_WEIGHT + 1;
+        self.weight += if self.breakpoint.prefers_rare && !is_rare { 1 } else { FULL_WEIGHT };
+        self.breakpoint.nth == Some(next) && self.weight / FULL_WEIGHT == next
     }
 }
 
@@ -70,11 +79,13 @@ impl State {
         for counter in &mut self.counters {
             counter.add(call);
         }
+        let earlier = self.shapes.get(&shape).copied().unwrap_or(0);
         for (fault, armed) in &mut self.armed {
-            hit = hit.or(armed.add(call, &shape).then_some(*fault));
+            let is_rare = earlier == 0 || self.shapes.values().any(|&it| it >= earlier * RARITY);
+            hit = hit.or(armed.add(call, &shape, is_rare).then_some(*fault));
         }
-        if self.shapes.len() < SHAPES_MAX {
-            self.shapes.insert(shape);
+        if earlier > 0 || self.shapes.len() < SHAPES_MAX {
+            self.shapes.insert(shape, earlier + 1);
         }
         hit
     }
@@ -106,7 +117,7 @@ impl Observer {
 
     /// Returns the distinct shapes of all operations, one per line.
     pub fn shapes(&self) -> String {
-        self.state().shapes.iter().flat_map(|shape| [shape.as_str(), "\n"]).collect()
+        self.state().shapes.keys().flat_map(|shape| [shape.as_str(), "\n"]).collect()
     }
 
     /// Sets the server that uses the disk from now on.
@@ -118,7 +129,7 @@ impl Observer {
     /// Arms a breakpoint, also for servers that start later.
     pub fn arm(&self, fault: u64, breakpoint: Breakpoint) -> io::Result<()> {
         let counter = Counter::new(breakpoint.pattern.clone())?;
-        self.state().armed.insert(fault, Armed { breakpoint, counter, trace: Trace::default() });
+        self.state().armed.insert(fault, Armed { breakpoint, counter, weight: 0, trace: Trace::default() });
         Ok(())
     }
 

@@ -60,6 +60,16 @@ pages = mmap.mmap(os.open("map", os.O_RDWR), 0); pages[:3] = b"new"; os.mkdir("p
 }
 
 #[test]
+fn frequent_operations_count_little_where_rare_ones_are_preferred() {
+    // The log's creation and its first write are rare too.
+    let script = "for i in $(seq 20); do echo >> log; done; echo > new; mv new snapshot; for i in $(seq 50); do echo >> log; done";
+    for (nth, operation) in [(5, "rename new to snapshot"), (6, "write log")] {
+        let run = run(&recovering(script, &format!("prefer-rare: true, nth: {nth}")), 0);
+        assert_has(&history(&run), &format!(r#""crashed before":"{operation}""#));
+    }
+}
+
+#[test]
 fn a_point_that_is_not_reached_proves_nothing() {
     let run = run(&recovering("echo > log", "operations: [rename]"), 2);
     assert_has(&history(&run), "the crash point was not reached");
