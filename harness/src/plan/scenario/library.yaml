@@ -27,6 +27,16 @@ follower-needs-snapshot:
   - await: { operations: { count: 10000, names: [update] } }
   - stop: partition
 
+# A node misses updates, and crashes while it catches up. Installing a snapshot takes rare file operations.
+crash-during-catch-up:
+  - pause-clients: second
+  - start: { partition: { groups: [[second], [first, others]] } }
+  - await: { operations: { count: 10000, names: [update], at-most: 8s } }
+  - start: { crash-point: { nodes: second, prefer-rare: true } }
+  - stop: partition
+  - resume-clients: second
+  - await: { exit: second }
+
 # A node crashes again while it recovers from a crash.
 crash-during-recovery:
   - sleep-up-to: 1s

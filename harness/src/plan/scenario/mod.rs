@@ -123,6 +123,11 @@ pub(crate) enum Trigger {
         /// Names of operations. `update` stands for all but reads. Empty: any.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         names: Vec<String>,
+        /// Continues after this time even with fewer operations; default: no limit.
+        #[serde(rename = "at-most", default, with = "maybe_duration")]
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(with = "DurationText")]
+        at_most: Option<Duration>,
         #[serde(default)]
         nodes: Selection,
     },

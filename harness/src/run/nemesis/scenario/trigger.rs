@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 
 use anyhow::Result;
 use checker::display_name::{Effect, object_effect};
@@ -24,7 +25,7 @@ pub(super) enum Listener {
     Exit(Vec<String>),
     Log(Vec<Watcher>),
     File { pattern: FilePattern, nodes: Vec<String>, before: u64 },
-    Operations(Arc<Mutex<Countdown>>),
+    Operations { countdown: Arc<Mutex<Countdown>>, count: u64, deadline: Option<Instant> },
 }
 
 impl Listener {
@@ -56,12 +57,13 @@ impl Listener {
                 let before = count_file_operations(cx.cluster, &nodes, pattern)?;
                 Listener::File { pattern: pattern.clone(), nodes, before }
             }
-            Trigger::Operations { count, names, nodes } => {
+            Trigger::Operations { count, names, at_most, nodes } => {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
                 let countdown =
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
                 cx.nemesis.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
-                Listener::Operations(countdown)
+                let deadline = at_most.and_then(|it| Instant::now().checked_add(it));
+Listener::Operations { countdown, count: *count, deadline }
             }
         }))
     }
@@ -74,8 +76,14 @@ impl Listener {
             Listener::File { pattern, nodes, before } => {
                 count_file_operations(cx.cluster, nodes, pattern)? > *before
             }
-            Listener::Operations(countdown) => {
-                countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining == 0
+            Listener::Operations { countdown, count, deadline } => {
+                let remaining = countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining;
+let is_late = deadline.is_some_and(|it| Instant::now() >= it);
+if is_late && remaining > 0 {
+cx.nemesis.recorder.not_checked(&format!(
+"a scenario's full wait for {count} operations: the request rate was too low"))?;
+}
+is_late || remaining == 0
             }
         })
     }

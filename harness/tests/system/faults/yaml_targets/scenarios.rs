@@ -35,6 +35,15 @@ fn an_event_that_never_comes_makes_the_run_unknown_and_names_its_step() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn a_wait_that_the_request_rate_cannot_satisfy_ends_at_its_limit() {
+    let steps = "await: { operations: { count: 10000, at-most: 100ms } }, start: { kill: {} }";
+    let run = run(&scenario(1, "", "10s", steps), 0);
+    assert!(fault(&run, "kill").bit);
+    assert_has(&history(&run), "full wait for 10000 operations");
+}
+
+#[test]
 fn mistakes_in_steps_are_refused_before_the_run() {
     for (step, message) in [
         ("stop: pause", "`pause` is not among the active faults: [kill]"),
