@@ -151,6 +151,7 @@ fn begin(
         nodes: arguments.nodes.clone(),
         faults: arguments.fault.iter().map(|it| stored_kind(it)).collect(),
         bug: arguments.bug,
+        lacks_fuse: !sandbox::disk::has_fuse(),
     };
     space.validate().map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;

@@ -61,3 +61,8 @@ pub use power::Outage;
 pub use power_loss::{LossReport, Lost, lose_power};
 pub use survival::Remains;
 pub use version::DiskModel;
+
+/// Whether this user may open the FUSE device, which a mounted disk needs.
+pub fn has_fuse() -> bool {
+    std::fs::File::options().read(true).write(true).open("/dev/fuse").is_ok()
+}

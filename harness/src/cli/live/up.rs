@@ -4,7 +4,6 @@
 //! the control socket like `schism exec`, except that it ends the session.
 
 use std::ffi::OsString;
-use std::fs::File;
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
@@ -148,8 +147,8 @@ impl UpArguments {
         if !self.without.contains(&Preparation::Clock) {
             tags.push(Tag::SkewsClock);
         }
-        let lacks_fuse = suite.cluster.supports(Capability::FileOperations)
-            && File::options().read(true).write(true).open("/dev/fuse").is_err();
+        let lacks_fuse =
+            suite.cluster.supports(Capability::FileOperations) && !sandbox::disk::has_fuse();
         if !self.without.contains(&Preparation::Disk) && !lacks_fuse {
             tags.push(Tag::InterceptsDisk);
         }

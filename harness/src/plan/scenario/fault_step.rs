@@ -75,6 +75,15 @@ impl FaultStep {
         self.label = label;
     }
 
+    /// Returns the step with another value for one of its fault's keys.
+    pub(crate) fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
+        let mut written = self.written.clone();
+        for keys in written.values_mut() {
+            keys.insert(key.to_owned(), value.clone());
+        }
+        written.try_into()
+    }
+
     /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
     /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite. A corruption that a node
     /// keeps needs fixed nodes for the same reason.

@@ -24,6 +24,9 @@ pub(super) struct Symptom {
 /// Returns the symptoms of a run on the servers `target`. A crash comes first, because it explains the others.
 pub(super) fn symptoms(target: &str, findings: &[Finding]) -> Vec<Symptom> {
     let invalid = findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
+    // A crashed node is not restarted, so the cluster cannot recover.
+    let has_crash = invalid.clone().any(|finding| finding.checker == "crashes");
+    let invalid = invalid.filter(|finding| !has_crash || finding.checker != "recovery");
     let all = invalid.sorted_by_key(|finding| finding.checker != "crashes").flat_map(|finding| {
         finding.anomalies.iter().map(|anomaly| {
             let kind = Kind { checker: finding.checker.clone(), anomaly: anomaly.name.clone() };
@@ -83,7 +86,7 @@ fn hash(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn symptom(key: Option<&str>, because: &str) -> Symptom {
+    fn finding(checker: &str, key: Option<&str>, because: &str) -> Finding {
         let anomaly = Anomaly {
             name: "a".into(),
             key: key.map(Into::into),
@@ -91,15 +94,18 @@ mod tests {
             because: because.into(),
             cycle: Vec::new(),
         };
-        let finding = Finding {
-            checker: "c".into(),
+        Finding {
+            checker: checker.into(),
             keyspace: None,
             verdict: Verdict::Invalid,
             summary: String::new(),
             anomalies: vec![anomaly],
             levels: Vec::new(),
-        };
-        symptoms("etcd", &[finding]).remove(0)
+        }
+    }
+
+    fn symptom(key: Option<&str>, because: &str) -> Symptom {
+        symptoms("etcd", &[finding("c", key, because)]).remove(0)
     }
 
     fn crash(cause: &str, output: &str) -> Symptom {
@@ -107,6 +113,15 @@ mod tests {
             None,
             &format!("1 s into the run it ended. Cause: {cause}. Its last output was: {output}"),
         )
+    }
+
+    #[test]
+    fn a_failed_recovery_is_a_symptom_only_without_a_crash() {
+        let findings = ["recovery", "crashes"].map(|it| finding(it, None, "n1 is down"));
+        let checkers =
+            |findings| symptoms("etcd", findings).into_iter().map(|it| it.kind.checker).join(" ");
+        assert_eq!(checkers(&findings[..1]), "recovery");
+        assert_eq!(checkers(&findings[..]), "crashes");
     }
 
     #[test]

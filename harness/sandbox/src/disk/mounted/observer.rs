@@ -129,7 +129,9 @@ impl Observer {
     /// Arms a breakpoint, also for servers that start later.
     pub fn arm(&self, fault: u64, breakpoint: Breakpoint) -> io::Result<()> {
         let counter = Counter::new(breakpoint.pattern.clone())?;
-        self.state().armed.insert(fault, Armed { breakpoint, counter, weight: 0, trace: Trace::default() });
+        self.state()
+            .armed
+            .insert(fault, Armed { breakpoint, counter, weight: 0, trace: Trace::default() });
         Ok(())
     }
 

@@ -63,7 +63,7 @@ impl Listener {
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
                 cx.nemesis.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
                 let deadline = at_most.and_then(|it| Instant::now().checked_add(it));
-Listener::Operations { countdown, count: *count, deadline }
+                Listener::Operations { countdown, count: *count, deadline }
             }
         }))
     }
@@ -78,12 +78,12 @@ Listener::Operations { countdown, count: *count, deadline }
             }
             Listener::Operations { countdown, count, deadline } => {
                 let remaining = countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining;
-let is_late = deadline.is_some_and(|it| Instant::now() >= it);
-if is_late && remaining > 0 {
-cx.nemesis.recorder.not_checked(&format!(
+                let is_late = deadline.is_some_and(|it| Instant::now() >= it);
+                if is_late && remaining > 0 {
+                    cx.nemesis.recorder.not_checked(&format!(
 "a scenario's full wait for {count} operations: the request rate was too low"))?;
-}
-is_late || remaining == 0
+                }
+                is_late || remaining == 0
             }
         })
     }

@@ -40,7 +40,14 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
         *target = target.with_client(choices.labelled("client", named).clone());
     }
     for load in &mut suite.workloads {
+        // A node without a client could stop serving unnoticed.
+        let clients_min = if load.placement == Placement::PerNode {
+            load.clients.min(suite.cluster.nodes as u32)
+        } else {
+            1
+        };
         vary_load(load, target.supports(crate::plan::targets::Capability::Keyspaces), choices);
+        load.clients = load.clients.max(clients_min);
     }
 }
 

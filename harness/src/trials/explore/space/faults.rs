@@ -16,6 +16,7 @@ use crate::plan::fault::{FaultSpec, Pace};
 use crate::plan::schedule;
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate_faults};
+use crate::plan::targets::Capability;
 
 /// A fault that a run may draw.
 #[derive(Clone)]
@@ -64,9 +65,22 @@ pub(super) fn add(suite: &mut Suite, mut offers: Vec<Offer>, choices: &mut Choic
         }
         let Offer { label, spec, .. } = choose(slot, &offers, choices).clone();
         offers.retain(|offer| offer.label != label);
+        let spec = at_leader(suite, &spec)
+            .filter(|_| choices.one_in(&format!("aims at the leader#{slot}"), 2))
+            .unwrap_or(spec);
         let paces = paces(suite, &spec);
         *suite = with(suite, choices.labelled(&format!("pace#{slot}"), paces));
     }
+}
+
+/// Returns `fault` with the leader among its victims, if it may hit any node and the target has a leader.
+fn at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
+    if !suite.cluster.supports(Capability::Leader) || !fault.affects_any() {
+        return None;
+    }
+    let mut aimed = fault.clone();
+    aimed.selectors().swap_remove(0).1.push("leader".to_owned());
+    fits(suite, &aimed).then_some(aimed)
 }
 
 /// Takes one of the offers by their weights, as the fault number `slot` of the run.

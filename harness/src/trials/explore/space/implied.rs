@@ -1,28 +1,35 @@
 //! The faults that a server must survive because it survives those of its suite.
 //!
-//! A server that tolerates any partition also tolerates late packets, and one that may be killed at any time may be
-//! killed at a file operation. An entry that names its nodes implies nothing.
+//! A server that tolerates any partition also tolerates late packets and a peer that is silent because it is paused.
+//! One that may be killed at any time may be killed at a file operation. Nothing implies a loss of data. An entry that
+//! names its nodes implies nothing, but one that hits the leader does, because any node may lead.
 
-use serde_json::{Value, json};
+use itertools::Itertools as _;
+use serde_json::json;
 
 use super::faults::{self, Offer};
-use super::{Choices, parsed};
-use crate::faults::registry;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultOptions;
-use crate::plan::fault::FaultSpec;
-use crate::plan::scenario::ScenarioStep;
+use super::{Choices, Space, parsed};
+use crate::plan::aliases;
+use crate::plan::fault::{AnyFault, CrashKind, FaultOptions, FaultSpec};
+use crate::plan::scenario::{LIBRARY, ScenarioStep};
 use crate::plan::suite::Suite;
 
 /// Returns the faults of `given`, some replaced by one that they imply, and its admin commands.
 /// Adding them instead would take down more nodes at once than `given` does.
-pub(super) fn offers(given: &Suite, suite: &Suite, choices: &mut Choices) -> Vec<Offer> {
+pub(super) fn offers(
+    space: &Space,
+    given: &Suite,
+    suite: &Suite,
+    choices: &mut Choices,
+) -> Vec<Offer> {
     let mut offers = faults::of_suite(given);
-    for (index, offer) in offers.iter_mut().enumerate() {
+    for (index, offer) in offers.iter_mut().enumerate().filter(|(_, it)| it.spec.affects_any()) {
         let alone = Suite { faults: vec![offer.spec.clone()], ..given.clone() };
         let mut implied = faults::catalogue();
         implied.retain(|it| {
             it.spec.kind() != offer.spec.kind()
+                && it.spec.pace().every.is_some()
+                && !space.lacks_fuse_for(suite, &it.spec)
                 && is_implied(&it.spec, &alone)
                 && faults::fits(suite, &it.spec)
         });
@@ -39,23 +46,64 @@ pub(super) fn offers(given: &Suite, suite: &Suite, choices: &mut Choices) -> Vec
 }
 
 pub(super) fn is_implied(fault: &FaultSpec, given: &Suite) -> bool {
-    let entries = match fault {
-        FaultSpec::Scenario(it) => {
-            it.steps().iter().filter_map(ScenarioStep::fault).map(|it| json!(it)).collect()
+    missing(fault, given).is_empty()
+}
+
+/// Returns the entries that `given` lacks to imply `fault`, such as "`wipe`".
+pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
+    let own = given.faults.iter().flat_map(parts).filter(|it| may_hit_any_node(it)).collect_vec();
+    let lacking = parts(fault).into_iter().filter_map(|part| {
+        // The target declares its actions as safe.
+        if part.kind() == "command" {
+            return given.faults.is_empty().then(|| "any fault".to_owned());
         }
-        _ => vec![json!(fault)],
-    };
-    entries.iter().filter_map(Value::as_object).flatten().all(|(kind, keys)| {
-        let source = match kind.as_str() {
-            // The target declares its actions as safe.
-            "command" => return !given.faults.is_empty(),
-            "hold" | "impair" => "partition",
-            "crash-point" => keys["by"].as_str().unwrap_or("kill"),
-            kind => registry::named(kind).map_or(kind, |it| it.name),
+        let kinds = implying_kinds(part);
+        let at_once = part.common().at_once;
+        let implies = |it: &&FaultSpec| {
+            // A crash of more nodes at once can lose what replication would have kept.
+            kinds.contains(&it.kind())
+                && (it.kind() == "partition" || it.common().at_once as u8 >= at_once as u8)
         };
-        given.faults.iter().filter(|own| own.kind() == source).any(|own| {
-            json!(own)[source].get("nodes").is_none()
-                && (own.affects_any() || own.changes_members())
+        let kind = aliases::FAULTS.documented(kinds[0]);
+        (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
+            Some(word) if !at_once.is_one() => format!("`{kind}` with `at-once: {word}`"),
+            _ => format!("`{kind}`"),
         })
-    })
+    });
+    lacking.unique().collect()
+}
+
+/// Returns the kinds of faults that each imply `fault`, first the one to suggest.
+fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
+    if matches!(fault, FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::PowerLoss)) {
+        return vec!["power-loss"];
+    }
+    match fault.kind() {
+        "hold" | "impair" => vec!["partition"],
+        "pause" => vec!["partition", "pause"],
+        "kill" | "crash-point" => vec!["kill", "power-loss"],
+        "restart" => vec!["kill", "power-loss", "restart"],
+        kind => vec![kind],
+    }
+}
+
+/// Returns the faults of a built-in scenario, or else `fault` itself. Those of the user's own scenario may be safe
+/// only in their order.
+fn parts(fault: &FaultSpec) -> Vec<&FaultSpec> {
+    match fault {
+        FaultSpec::Scenario(it)
+            if fault.common().nodes.is_empty()
+                && LIBRARY.values().any(|steps| steps == it.steps()) =>
+        {
+            it.steps().iter().filter_map(ScenarioStep::fault).map(|it| &*it.spec).collect()
+        }
+        _ => vec![fault],
+    }
+}
+
+fn may_hit_any_node(fault: &FaultSpec) -> bool {
+    let words = fault.selector_words();
+    fault.affects_any()
+        || fault.changes_members() && words.is_empty()
+        || words.iter().any(|it| ["leader", "first", "all"].contains(&it.as_str()))
 }

@@ -35,15 +35,18 @@ pub(crate) use scenarios::Opening;
 
 use crate::plan::Plan;
 use crate::plan::aliases;
-use crate::plan::fault::FaultSpec;
+use crate::plan::fault::{AnyFault, FaultSpec, Tag};
 use crate::plan::seed::Seed;
 use crate::plan::suite::store_options::Bug;
 use crate::plan::suite::{Suite, validate};
+use crate::plan::targets::Capability;
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE: Duration = Duration::from_secs(15);
 /// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
 const RECOVERY_PHASE: Duration = Duration::from_secs(2);
+/// The shortest warm-up of an external cluster, in which each node must show that it serves clients.
+const WARM_UP: Duration = Duration::from_secs(3);
 /// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
 const DRAWS_MAX: usize = 300;
 
@@ -59,6 +62,9 @@ pub(crate) struct Space {
     pub(crate) faults: Vec<String>,
     /// A bug to plant in the bundled store.
     pub(crate) bug: Option<Bug>,
+    /// Whether this machine cannot intercept the file operations of external servers.
+    #[serde(default)]
+    pub(crate) lacks_fuse: bool,
 }
 
 impl Space {
@@ -136,19 +142,17 @@ impl Space {
         }
         self.add_faults(&mut suite, given, choices);
         clients::vary(&mut suite, choices);
+        require_recovery(&mut suite);
         suite
     }
 
     fn add_faults(&self, suite: &mut Suite, given: &Suite, choices: &mut Choices) {
         let offers = if self.faults.is_empty() {
-            let mut scenarios = scenarios::fitting(suite, &[]);
-            scenarios.retain(|it| implied::is_implied(&it.spec, given));
+            let scenarios = scenarios::implied_by(self, given, suite);
             if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
-                scenarios::pin_clients(suite);
-                scenarios::allow_for_slow_failover(&mut scenarios, given);
-                return scenarios::add(suite, &scenarios, choices);
+                return scenarios::add_adapted(suite, given, &scenarios, choices);
             }
-            implied::offers(given, suite, choices)
+            implied::offers(self, given, suite, choices)
         } else {
             faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
         };
@@ -172,6 +176,12 @@ impl Space {
         self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.kind())
     }
 
+    fn lacks_fuse_for(&self, suite: &Suite, fault: &FaultSpec) -> bool {
+        self.lacks_fuse
+            && fault.has(Tag::InterceptsDisk)
+            && suite.cluster.supports(Capability::FileOperations)
+    }
+
     fn without_faults(&self, given: &Suite, nodes: usize) -> Suite {
         let bug = self.bug.or(given.bug);
         let mut suite =
@@ -179,6 +189,22 @@ impl Space {
         suite.about = format!("A variation of {}.", given.suite);
         (suite.cluster.nodes, suite.cluster.scale) = (nodes, None);
         suite
+    }
+}
+
+/// Makes a node that never serves again a violation, unless the suite or one of its faults excuses that.
+fn require_recovery(suite: &mut Suite) {
+    let mut strict = Suite { must_recover: true, ..suite.clone() };
+    if !suite.must_recover {
+        // The user has not chosen `quiesce` as a deadline.
+        strict.phases.quiesce = suite.phases.quiesce.max(suite.recovery_timeout());
+    }
+    let is_external = !suite.cluster.supports(Capability::Instrumented);
+    if is_external && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
+        strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP);
+    }
+    if validate(&strict).is_ok() {
+        *suite = strict;
     }
 }
 

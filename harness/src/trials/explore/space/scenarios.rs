@@ -7,10 +7,16 @@ use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Recipe, Space, implied, parsed};
-use crate::plan::fault::FaultOptions;
+use crate::plan::fault::{FaultOptions, FaultSpec};
 use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
 use crate::plan::suite::{Placement, Suite, validate, validate_faults};
 use crate::plan::targets::Capability;
+
+/// The choice of the rare file operation before which a node crashes.
+const RARE_OPERATION: &str = "rare file operation";
+const RARE_OPERATIONS_MAX: u64 = 12;
+/// The opening has a run for each of the first rare operations. Replacing a file takes up to five.
+const OPENING_DEPTH: u64 = 5;
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
@@ -37,23 +43,81 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], choices: &mut Choices) {
     *suite = faults::with(suite, scenario.clone());
 }
 
-/// Gives scenarios more time if the suite's repeated faults are long, which suggests a server that reacts slowly.
-pub(super) fn allow_for_slow_failover(offers: &mut [Offer], given: &Suite) {
-    let longest = given
-        .faults
-        .iter()
-        .map(FaultOptions::pace)
-        .filter(|it| it.every.is_some())
-        .map(|it| it.lasting)
-        .max();
-    let needed = longest.unwrap_or_default().min(Duration::from_secs(30)) * 4;
-    for Offer { spec, .. } in offers {
-        spec.set_pace(faults::once(Duration::ZERO, spec.pace().lasting.max(needed)));
+/// Returns the scenarios that `given` implies, and that can run on its variation `suite`.
+pub(super) fn implied_by(space: &Space, given: &Suite, suite: &Suite) -> Vec<Offer> {
+    let mut offers = all(suite, &[]);
+    offers.retain(|it| obstacle(space, given, suite, &it.spec).is_none());
+    offers
+}
+
+/// Says what is missing for `scenario`.
+fn obstacle(space: &Space, given: &Suite, suite: &Suite, scenario: &FaultSpec) -> Option<String> {
+    let missing = implied::missing(scenario, given);
+    let obstacles = [
+        (!missing.is_empty()).then(|| format!("the suite's faults lack {}", missing.join(" and "))),
+        validate_faults(&faults::with(suite, scenario.clone())).err().map(|it| it.message),
+        space.lacks_fuse_for(suite, scenario).then(|| "needs access to /dev/fuse".to_owned()),
+    ];
+    Some(obstacles.into_iter().flatten().join("; ")).filter(|it| !it.is_empty())
+}
+
+/// Like [`add`], but adapts the scenario to the servers and the request rate of `given`.
+pub(super) fn add_adapted(
+    suite: &mut Suite,
+    given: &Suite,
+    offers: &[Offer],
+    choices: &mut Choices,
+) {
+    let Offer { label, spec, .. } =
+        choices.labelled("scenario", offers.iter().map(|it| (&it.label, it)));
+    let lasting = spec.pace().lasting.max(time_for_failovers(given));
+    let mut steps = LIBRARY[label].clone();
+    limit_waits(&mut steps, lasting);
+    for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
+        // With the same point in every round, a run shows one failure, and a replay repeats it.
+        let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
+        if let ScenarioStep::Start(crash) = step {
+            *crash = crash.with("nth", &nth).expect("a crash point has this key");
+        }
+    }
+    if suite.cluster.supports(Capability::Leader)
+        && !steps.iter().any(ScenarioStep::needs_leader)
+        && choices.one_in("aims at the leader", 2)
+    {
+        // `first` is then the leader, and `second` a follower.
+        steps.insert(0, ScenarioStep::Await(Trigger::Leader));
+    }
+    let lasting = format!("{}ms", lasting.as_millis());
+    let keys =
+        json!({ "name": label, "steps": steps, "repeat": true, "at": "0s", "lasting": lasting });
+    pin_clients(suite);
+    suite.phases.faults = Duration::ZERO;
+    *suite = faults::with(suite, parsed(json!({ "scenario": keys })));
+}
+
+/// Long repeated faults in a suite suggest a server that reacts slowly.
+fn time_for_failovers(given: &Suite) -> Duration {
+    let repeated = given.faults.iter().map(FaultOptions::pace).filter(|it| it.every.is_some());
+    repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
+}
+
+/// Limits waits to the operations that clients complete in a share of `lasting`, so that a round ends at any rate.
+fn limit_waits(steps: &mut [ScenarioStep], lasting: Duration) {
+    let awaits = steps.iter().filter(|it| matches!(it, ScenarioStep::Await(_))).count();
+    let share = if awaits == 1 { lasting * 4 / 5 } else { lasting / 5 };
+    for step in steps {
+        if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
+            at_most.get_or_insert(share);
+        }
     }
 }
 
+fn prefers_rare_operations(step: &ScenarioStep) -> bool {
+    step.fault().is_some_and(|it| matches!(&*it.spec, FaultSpec::CrashPoint(it) if it.prefer_rare))
+}
+
 /// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
-pub(super) fn pin_clients(suite: &mut Suite) {
+fn pin_clients(suite: &mut Suite) {
     let mut pinned = suite.clone();
     for load in pinned.workloads.iter_mut().filter(|it| it.placement == Placement::Any) {
         load.placement = Placement::PerNode;
@@ -63,7 +127,7 @@ pub(super) fn pin_clients(suite: &mut Suite) {
     }
 }
 
-/// The first runs of an exploration: one for each scenario that a suite implies and its target supports.
+/// The first runs of an exploration: at least one for each scenario that a suite implies and its target supports.
 #[derive(Default)]
 pub(crate) struct Opening {
     pub(crate) recipes: Vec<Recipe>,
@@ -76,28 +140,22 @@ impl Opening {
         let mut opening = Opening::default();
         for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
             let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
-            let (base, mut tried) = (space.without_faults(suite, nodes), Vec::new());
+            let base = space.without_faults(suite, nodes);
+            let mut tried = Vec::new();
             for Offer { label, spec, .. } in all(&base, &[]) {
-                if !implied::is_implied(&spec, suite) {
-                    let kinds = LIBRARY[&label]
-                        .iter()
-                        .filter_map(ScenarioStep::fault)
-                        .map(|it| it.spec.kind())
-                        .unique()
-                        .join(", ");
-                    opening
-                        .notes
-                        .push(format!("skips   {label}: the suite does not imply all of {kinds}"));
-                } else if let Err(mistake) = validate_faults(&faults::with(&base, spec)) {
-                    opening.notes.push(format!("skips   {label}: {}", mistake.message));
-                } else if LIBRARY[&label].contains(&ScenarioStep::Await(Trigger::NewLeader)) {
-                    // Elections have the most races.
-                    tried.insert(0, label);
-                } else {
-                    tried.push(label);
+                match obstacle(space, suite, &base, &spec) {
+                    Some(why) => opening.notes.push(format!("skips   {label}: {why}")),
+                    None => tried.push(label),
                 }
             }
-            opening.recipes.extend(tried.iter().map(|name| recipe(&suite.suite, nodes, name)));
+            // Elections have the most races.
+            tried.sort_by_key(|it| !LIBRARY[it].contains(&ScenarioStep::Await(Trigger::NewLeader)));
+            for nth in 1..=OPENING_DEPTH {
+                let is_due =
+                    |it: &&String| nth == 1 || LIBRARY[*it].iter().any(prefers_rare_operations);
+                let due = tried.iter().filter(is_due);
+                opening.recipes.extend(due.map(|name| recipe(&suite.suite, nodes, name, nth)));
+            }
             opening
                 .notes
                 .extend((!tried.is_empty()).then(|| format!("first   {}", tried.join(", "))));
@@ -107,7 +165,7 @@ impl Opening {
 }
 
 /// Returns the choices for a scenario under the suite's own workloads and rates, with many clients on one key.
-fn recipe(suite: &str, nodes: usize, scenario: &str) -> Recipe {
+fn recipe(suite: &str, nodes: usize, scenario: &str, nth: u64) -> Recipe {
     let mut recipe = Recipe::new();
     for (choice, option) in [
         ("suite", suite),
@@ -115,6 +173,8 @@ fn recipe(suite: &str, nodes: usize, scenario: &str) -> Recipe {
         ("another workload", "no"),
         ("faults follow a scenario", "yes"),
         ("scenario", scenario),
+        ("aims at the leader", "yes"),
+        (RARE_OPERATION, &nth.to_string()),
         ("keys", "one hot key"),
         ("share of reads", "0.5"),
         ("share of deletes", "0.05"),
