@@ -202,3 +202,52 @@ phases: {{ warm-up: 2s, faults: 0s, recovery: 0s, quiesce: 30s }}
     let reached = ["own", "leader-seen", "snapshot-saved"].map(|it| marks[it].hits > 0);
     assert_eq!(reached, [true, true, false], "{marks:?}");
 }
+
+/// Executes the run of an exploration of `catch_up.py` that crashes at the second rare file operation.
+fn crash_during_catch_up(mode: &str, code: i32) -> Exploration {
+    require::target(&["python3"]);
+    require::fuse();
+    let suite = r#"
+suite: catch-up
+cluster:
+  nodes: 3
+  target:
+    start: [python3, -S, server.py, "{{ip}}", "{{members[0].ip}}", "{{data}}", MODE]
+    leader: { command: [test, "{{node}}", "=", n1] }
+    client: { command: [python3, -S, client.py] }
+workloads: [{ workload: { register: { checkers: [linearizability] } }, clients: 3, rate: 40, timeout: 5s }]
+phases: { warm-up: 4s, faults: 5s, recovery: 1s, quiesce: 5s }
+timeouts: { recovery: 5s }
+faults: [{ partition: { shapes: [isolate], every: 1s, lasting: 1s } }, { kill: { every: 1s, lasting: 1s } }]
+"#;
+    let scratch = Scratch::new();
+    scratch.write("mine.yaml", &suite.replace("MODE", mode));
+    scratch.write("server.py", include_str!("catch_up.py"));
+    scratch.write("client.py", include_str!("../../../../ci/calibration/client.py"));
+    let notes = scratch.schism("explore mine.yaml --time-limit 0s", 2);
+    let scenarios = notes.lines().find(|it| it.starts_with("first ")).expect(&notes);
+    let number = scenarios.split(',').count() + 1;
+    let words = format!("explore mine.yaml --run-numbers {number}..{number} --fail-fast --seed");
+    // A stall of the machine leaves a run unknown.
+    let decided = (1..=3).find_map(|seed| {
+        let output = scratch.command(&format!("{words} {seed}")).output().unwrap();
+        Some((output, results(&scratch).filter(|it| it.undecided.is_empty())?))
+    });
+    let (output, found) = decided.unwrap_or_else(|| panic!("{:?}", results(&scratch)));
+    assert_eq!(output.status.code(), Some(code), "{output:?}");
+    assert_eq!(found.overlaps["crash-point"]["crash-point"], 1);
+    found
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_node_that_never_serves_after_a_crash_during_catch_up_is_a_bug() {
+    let bug = crash_during_catch_up("in-place", 1).bugs.remove(0);
+    assert!(bug.checker == "recovery" && bug.because.contains("not a member"), "{bug:?}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_atomic_snapshot_survives_a_crash_during_catch_up() {
+    assert_eq!(crash_during_catch_up("atomic", 0).valid, 1);
+}
