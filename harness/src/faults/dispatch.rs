@@ -28,6 +28,9 @@ impl AnyFault for FaultSpec {
     }
 
     fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        if self.is_skipped(suite) {
+            return Ok(());
+        }
         check_support(self.kind(), suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
         dispatch!(self, |spec| F::SELECTS.validate(&spec.process(), at))?;
@@ -99,6 +102,14 @@ impl FaultOptions for FaultSpec {
 
     fn affects_any(&self) -> bool {
         !self.changes_members() && dispatch!(self, |spec| F::affects_any(spec))
+    }
+
+    fn is_exclusive(&self) -> bool {
+        matches!(self, Self::Scenario(it) if it.exclusive)
+    }
+
+    fn is_skipped(&self, suite: &Suite) -> bool {
+        matches!(self, Self::Scenario(it) if it.if_leader) && !suite.cluster.supports(Capability::Leader)
     }
 }
 

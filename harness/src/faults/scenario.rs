@@ -22,6 +22,12 @@ fault_options! {
         /// Begins another round once the nodes have recovered; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         repeat: bool,
+        /// Other entries inject no fault meanwhile, not even of links or clocks; default: false.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(super) exclusive: bool,
+        /// Skips this entry if the target has no `leader` check; default: false.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(super) if_leader: bool,
         /// Abandons a round when one `await` takes this long; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]

@@ -24,7 +24,8 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultOptions;
-use crate::plan::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
+use crate::plan::fault::{Act, BoundSpec, FaultAct, Scene, Tag, TimedAct};
+use crate::plan::scenario::ScenarioStep;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
 
@@ -67,6 +68,12 @@ impl PlannedFault {
         self.at + self.lasting
     }
 
+    /// Whether its nodes, or those of its steps, depend on the leader.
+    pub(crate) fn needs_leader(&self) -> bool {
+        self.leader.is_some()
+            || self.act.scenario().is_some_and(|it| it.steps.iter().any(ScenarioStep::needs_leader))
+    }
+
     /// Returns whether this fault may be in force at some time of `period`.
     pub(crate) fn may_overlap(&self, period: Range<Duration>) -> bool {
         self.after_operations.is_some() || self.at < period.end && period.start < self.end()
@@ -81,6 +88,7 @@ pub(crate) fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>)
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
     // data centres there are.
     chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(Tag::ChangesPlacement));
+    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].is_exclusive());
     for (spec, haste) in chosen {
         let mut rng = seed.stream(&format!("fault/{spec}"));
         // Draws again only if all nodes were taken.
@@ -108,6 +116,12 @@ fn draw_entry(
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
     for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
+        let mut exclusive = planned.iter().filter(|it| suite.faults[it.spec].is_exclusive());
+        if exclusive.any(|it| {
+            window.after_operations.is_some() || it.may_overlap(window.at..window.at + window.lasting)
+        }) {
+            continue;
+        }
         let Ok(bound) = BoundSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = bound.follows_leader;
         let acts = bound.spec.draw(&Scene { suite, planned, window, follows_leader }, rng);

@@ -40,6 +40,12 @@ pub(crate) trait FaultOptions: AnyFault {
 
     /// Whether the seed chooses the nodes, so that a member may replace a spare one.
     fn affects_any(&self) -> bool;
+
+    /// Whether no fault of another entry may overlap it.
+    fn is_exclusive(&self) -> bool;
+
+    /// Whether it has a condition that the target does not meet, so that the parser drops it.
+    fn is_skipped(&self, suite: &Suite) -> bool;
 }
 
 /// One injection in a plan.

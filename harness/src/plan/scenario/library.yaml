@@ -88,3 +88,61 @@ power-loss-after-restart:
   - stop: power-loss
   - await: recovery
   - sleep: 1s
+
+# A leader gets no replies, so its updates time out and may still commit. It is then isolated, and
+# gets new requests just before it learns of its successor.
+isolated-leader:
+  - start: { hold: { nodes: leader, direction: inbound } }
+  - sleep: 2s
+  - stop: hold
+  - await: { operations: { count: 20, names: [update] } }
+  - await: leader
+  - pause-clients: leader
+  - start: { partition: { nodes: leader } }
+  - await: new-leader
+  - await: { operations: { count: 10, names: [update] } }
+  - resume-clients: leader
+  - sleep: 400ms
+  - stop: partition
+  - await: { operations: { count: 20, names: [update] } }
+
+# A replaced leader returns with uncommitted updates. Its successor is unreachable, and the other
+# nodes have restarted, so only their disks know of the election.
+returning-leader:
+  - start: { partition: { nodes: leader, as: old-leader } }
+  - sleep: 300ms
+  - start: { pause: { nodes: leader } }
+  - await: new-leader
+  - await: { operations: { count: 5, names: [update] } }
+  - start: { kill: { nodes: followers, at-once: all } }
+  - start: { partition: { nodes: new-leader } }
+  - stop: kill
+  - stop: old-leader
+  - stop: pause
+  - await: { operations: { count: 20, names: [update] } }
+  - stop: partition
+  - sleep: 500ms
+
+# A follower lags. Of the nodes with the latest updates, one side loses power during slow fsyncs,
+# and the other becomes unreachable. The leader is first on one side, and then on the other.
+power-loss-before-failover:
+  - start: { partition: { nodes: follower, as: lag } }
+  - start: { disk: { nodes: others, at-once: all, error: { slow-syncs: 50ms }, power-loss: true } }
+  - await: { operations: { count: 20, names: [update] } }
+  - start: { partition: { nodes: leader } }
+  - stop: disk
+  - stop: lag
+  - await: { operations: { count: 20, names: [update] } }
+  - stop: partition
+  - await: recovery
+  - sleep: 500ms
+  - await: leader
+  - start: { partition: { nodes: follower, as: lag } }
+  - start: { disk: { nodes: leader, error: { slow-syncs: 50ms }, power-loss: true } }
+  - await: { operations: { count: 20, names: [update] } }
+  - start: { partition: { nodes: others } }
+  - stop: disk
+  - stop: lag
+  - await: { operations: { count: 20, names: [update] } }
+  - stop: partition
+  - sleep: 500ms

@@ -3,6 +3,7 @@
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
 use super::{Mistake, Suite, SuiteError, known_failures, validate};
+use crate::plan::fault::FaultOptions;
 use crate::plan::references;
 
 /// Returns `text` without the byte order mark that some editors put before it.
@@ -44,6 +45,7 @@ impl Suite {
         validate(&suite)
             .and_then(|()| known_failures::validate(&suite))
             .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();
         references::register_names(&suite);
         Ok(suite)
     }
