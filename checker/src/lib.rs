@@ -32,6 +32,7 @@
 //! Uninterrupted      are clients always answered?                    service
 //! Pipelines          did pipelined commands take effect in order?
 //! Recovery           did the cluster recover after the last fault?
+//! Elections          did a connected majority settle on one leader in time?
 //! CorruptValues      did a client report a corrupt value?
 //! MalformedNotes     can the notes be read on which the verdict depends?
 //! Crashes            did any node end by itself?
@@ -75,7 +76,7 @@ pub use algorithms::linearizability::custom::{
 pub use algorithms::linearizability::{model, pbs, search, zones};
 pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
 pub use checkers::{
-    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
+    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues, Elections,
     Crashes, Distribution, Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites,
     MalformedNotes, Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection, Scaling,
     Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Transactions,

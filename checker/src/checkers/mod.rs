@@ -26,6 +26,7 @@ pub use run::assertions::Assertions;
 pub use run::availability::Availability;
 pub use run::commands::Commands;
 pub use run::corrupt_values::CorruptValues;
+pub use run::elections::Elections;
 pub use run::crashes::Crashes;
 pub use run::faults::Faults;
 pub use run::liveness::Liveness;

@@ -14,7 +14,7 @@ use self::objects::infer_properties;
 use self::unchecked::UncheckedResults;
 use crate::checkers::objects::etcd::EtcdModel;
 use crate::checkers::{
-    Activity, Assertions, CorruptValues, Crashes, Faults, MalformedNotes, Quiescence, Reaping,
+    Activity, Assertions, CorruptValues, Crashes, Elections, Faults, MalformedNotes, Quiescence, Reaping,
     Recovery, Scaling, Starvation,
 };
 use crate::event::Function;
@@ -55,6 +55,7 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     }
     let by_note: [(_, Box<dyn Checker>); _] = [
         (history.has_note::<notes::Crash>(), Box::new(Crashes)),
+        (history.has_note::<notes::ElectionTimeout>(), Box::new(Elections)),
         (history.has_note::<notes::Assertions>(), Box::new(Assertions)),
         (history.has_note::<notes::Quiesce>(), Box::new(Quiescence)),
         (history.has_note::<notes::Reaped>(), Box::new(Reaping)),

@@ -125,7 +125,7 @@ impl Probe {
     }
 
     /// Returns the timeout of a request of the harness itself.
-    pub(super) fn request_timeout(&self) -> Duration {
+    pub(crate) fn request_timeout(&self) -> Duration {
         self.node.timeouts.connect.unwrap_or(Duration::from_secs(1))
     }
 

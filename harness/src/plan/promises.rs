@@ -31,6 +31,9 @@ pub(crate) fn checkable_promises(
     if target.is_sandboxed() || !suite.cluster.own_target().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }
+    if suite.election_deadline().is_some() {
+        checkers.push(Box::<checker::Elections>::default());
+    }
     if suite.must_recover {
         checkers.push(Box::new(checker::Recovery));
     }

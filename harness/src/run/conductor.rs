@@ -61,6 +61,7 @@ impl<'r> Conductor<'r> {
 
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
         if plan.suite.workloads.is_empty() {
+            supervisor.elections.record_remaining()?;
             return await_stable_nodes(supervisor).await;
         }
         if !containers.has_load_ended(supervisor) {
@@ -91,6 +92,7 @@ impl<'r> Conductor<'r> {
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
             recorder.note(&changes)?;
         }
+        supervisor.finish_elections().await?;
         machine.record_late_stall(recorder)
     }
 
@@ -132,6 +134,7 @@ impl Drop for Conductor<'_> {
         let RunContext { recorder, clients, .. } = self.supervisor.run;
         // The cause of the early end is the error to report.
         let _ = self.machine.record_late_stall(recorder);
+        let _ = self.supervisor.elections.record_remaining();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, self.supervisor.cluster.local_assertions(), clients);
     }

@@ -28,6 +28,7 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
         suite.must_recover = true;
+        suite.must_elect_within = None;
         // Data that was never read must not look lost.
         if history.start_of_final_reads().is_none() {
             suite.workloads.clear();

@@ -22,6 +22,7 @@ mod context;
 pub(crate) mod control;
 mod crash_loops;
 pub(crate) mod drain;
+mod elections;
 pub(crate) mod evidence;
 mod failover;
 #[cfg(test)]

@@ -36,7 +36,7 @@ use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::tasks::JoinHandle;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultAct;
-use crate::plan::fault::Tag;
+use crate::plan::fault::{Act, Tag};
 use crate::plan::schedule::PlannedFault;
 use crate::run::fault::{
     Evidence, Executable, Execution, FaultAction, FaultContext, Healed, millis,
@@ -147,6 +147,11 @@ impl Nemesis {
     pub(crate) fn held(&self) -> BTreeSet<String> {
         let open = self.active.values().flat_map(|state| state.fault.act.holds());
         open.cloned().collect()
+    }
+
+    /// Returns the faults that are active, or whose nodes are not back yet.
+    pub(super) fn acts(&self) -> impl Iterator<Item = &Act> {
+        self.active.values().chain(self.recovering.values()).map(|state| &state.fault.act)
     }
 
     /// Returns the nodes that were restarted after a fault and are not back yet.

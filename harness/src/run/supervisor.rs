@@ -7,6 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::GLANCE;
 use super::context::RunContext;
+use super::elections::ElectionWatch;
 use super::failover::Failover;
 use super::nemesis::Nemesis;
 use super::seat::Node;
@@ -22,6 +23,7 @@ pub(super) struct Supervisor<'r> {
     pub(super) run: RunContext<'r>,
     pub(super) cluster: Cluster,
     pub(super) nemesis: Nemesis,
+    pub(super) elections: ElectionWatch,
     /// `None`: the servers elect their leader themselves, or have none.
     failover: Option<Failover>,
 }
@@ -33,7 +35,8 @@ impl<'r> Supervisor<'r> {
             .cluster
             .is_appointed()
             .then(|| Failover::new(suite.client_nodes(), run.recorder.clone()));
-        Supervisor { run, cluster, nemesis: Nemesis::new(run.recorder.clone()), failover }
+        let elections = ElectionWatch::new(suite, run.recorder.clone());
+        Supervisor { run, cluster, nemesis: Nemesis::new(run.recorder.clone()), elections, failover }
     }
 
     /// Does the periodic work while faults may be active.
@@ -43,9 +46,10 @@ impl<'r> Supervisor<'r> {
         self.fail_over().await
     }
 
-    /// Records crashes, and applies the restart policies.
+    /// Records crashes, watches elections, and applies the restart policies.
     pub(super) async fn supervise(&mut self) -> Result<()> {
         self.record_crashes()?;
+        self.elections.poll(&mut self.cluster, &self.nemesis)?;
         self.cluster.supervise().await
     }
 
@@ -86,6 +90,17 @@ impl<'r> Supervisor<'r> {
         failover.look(&mut self.cluster, &self.nemesis).await?;
         self.nemesis.note_failover(!failover.is_settled());
         Ok(())
+    }
+
+    /// Waits until a pending election has ended or missed its deadline, and records the result.
+    pub(super) async fn finish_elections(&mut self) -> Result<()> {
+        let start = Instant::now();
+        while self.elections.is_pending() && self.elections.may_wait(start.elapsed()) {
+            sleep(GLANCE).await;
+            self.supervise().await?;
+            self.fail_over().await?;
+        }
+        self.elections.finish(&self.run.plan.suite)
     }
 
     /// Waits until the nodes follow the primary, or until `deadline`.

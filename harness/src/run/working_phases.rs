@@ -1,7 +1,7 @@
 //! The phases in which clients work: follows the plan's timeline from the warm-up to the recovery.
 //!
-//! The timeline stands still while its next step has to wait, for the first acknowledged updates or
-//! for the end of a quiet period. So all later steps keep their distances. After its last step, clients
+//! The timeline stands still while its next step has to wait, for the first acknowledged updates, an
+//! election or the end of a quiet period. So all later steps keep their distances. After its last step, clients
 //! continue until the cluster has served them for the length of the phase `recovery`.
 
 use std::time::Duration;
@@ -325,8 +325,19 @@ impl<'r> Work<'_, 'r> {
             Some(Step::Begin(number)) if self.quiet.postpones(self.planned(number)?, waited) => {
                 Some("the end of a test command's quiet period".to_owned())
             }
+            Some(Step::End(number)) if !is_futile && self.awaits_election(self.planned(number)?, waited) => {
+                Some("an election or a scenario's first round (`must-elect-within`)".to_owned())
+            }
             _ => None,
         })
+    }
+
+    /// Whether `fault` has to last beyond its planned end, which was `waited` ago.
+    fn awaits_election(&self, fault: &PlannedFault, waited: Duration) -> bool {
+        let Supervisor { elections, nemesis, .. } = &*self.supervisor;
+        fault.needs_leader()
+            && elections.may_wait(waited)
+            && (elections.is_pending() || nemesis.lacks_round(fault.fault))
     }
 
     /// Does the periodic work, if it is time to.

@@ -25,6 +25,8 @@ const MEANINGS: &[(&[&str], &str)] = &[
     (&["convergence timeout"], "The cluster did not converge in time after the faults had ended."),
     (&["no progress after healing"], "Requests kept failing after the last fault had ended."),
     (&["post-recovery outage"], "The cluster kept refusing an operation after the faults had ended."),
+    (&["no leader elected"], "A connected majority did not elect a leader in time."),
+    (&["two leaders"], "Several nodes kept claiming to lead although they reached each other."),
     (&["outage"], "No request succeeded for longer than is allowed."),
     // Registers, sets and replicas
     (&["stale read"], "A read returned a state that was out of date when the read began."),

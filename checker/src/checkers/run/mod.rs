@@ -6,6 +6,7 @@ pub(super) mod availability;
 pub(super) mod commands;
 pub(super) mod corrupt_values;
 pub(super) mod crashes;
+pub(super) mod elections;
 pub(super) mod faults;
 pub(super) mod liveness;
 pub(super) mod malformed_notes;

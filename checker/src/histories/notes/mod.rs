@@ -21,7 +21,7 @@ pub use self::measurements::{
     Wan,
 };
 pub use self::progress::{CrashRecovery, CrashState, Followers, Limits, Phase, Probe, Quiesce};
-pub use self::violations::{Assertions, CorruptValue, Crash, Unserved};
+pub use self::violations::{Assertions, CorruptValue, Crash, ElectionTimeout, Unserved};
 use crate::event::{Event, Function, Kind, Note, Process, Value};
 
 /// A kind of note.
@@ -107,6 +107,7 @@ const DECISIVE: &[NoteKind] = &[
     kind::<Crash>(),
     kind::<CrashRecovery>(),
     kind::<CrashState>(),
+    kind::<ElectionTimeout>(),
     kind::<Followers>(),
     kind::<Limits>(),
     kind::<Phase>(),

@@ -83,6 +83,26 @@ impl Default for CorruptValue {
     }
 }
 
+/// A connected majority had no leader, or several, for longer than the suite allows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ElectionTimeout {
+    /// The nodes that ran and reached each other.
+    pub majority: Vec<String>,
+    /// Those that claimed to lead.
+    pub leaders: Vec<String>,
+    /// When this was first observed, on the history's clock.
+    #[serde(rename = "since ms")]
+    pub since_ms: u64,
+    /// For how long it was observed.
+    #[serde(rename = "for ms")]
+    pub duration_ms: u64,
+}
+
+impl RunNote for ElectionTimeout {
+    const NAME: &'static str = "election-timeout";
+}
+
 /// The results of a node's assertions, or of its `fail-on-log` patterns.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Assertions {

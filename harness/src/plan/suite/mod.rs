@@ -127,6 +127,10 @@ pub struct Suite {
     /// does not serve reads and updates within `timeouts.recovery`. Otherwise such a run is unknown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_recover: bool,
+    /// The run is invalid if a connected majority has no leader, or two, for longer than this.
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    pub must_elect_within: Option<Duration>,
     /// With `false`, a run can be valid although the cluster never serves again after the faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect_recovery: Option<bool>,

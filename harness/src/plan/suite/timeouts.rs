@@ -6,6 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DURATION_MAX, Mistake, Suite, maybe_duration, one_second, steps};
+use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::targets::Capability;
 use crate::plan::schema::values::DurationText;
 
 /// The key `timeouts` of a suite. `None` selects a default.
@@ -48,6 +50,15 @@ impl Suite {
     pub(crate) fn connect_timeout(&self) -> Duration {
         let of_workloads = self.workloads.iter().map(|load| load.timeout);
         self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
+    }
+
+    /// Returns `must-elect-within`, if a run can observe its leaders.
+    pub(crate) fn election_deadline(&self) -> Option<Duration> {
+        self.must_elect_within.filter(|_| {
+            self.cluster.nodes > 1
+                && self.cluster.supports(Capability::Leader)
+                && !self.faults.iter().any(|it| it.has(Tag::BlocksClients))
+        })
     }
 
     pub(crate) fn recovery_timeout(&self) -> Duration {

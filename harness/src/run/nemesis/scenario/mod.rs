@@ -53,6 +53,11 @@ impl Nemesis {
         !self.scenarios.active.is_empty()
     }
 
+    /// Whether `fault` is an active scenario that has not completed a round.
+    pub(crate) fn lacks_round(&self, fault: u64) -> bool {
+        self.scenarios.active.get(&fault).is_some_and(|it| it.completed == 0)
+    }
+
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
         let act = Arc::new(act);
         let round = Round::new(fault.spec, act.clone(), 0);

@@ -1,0 +1,53 @@
+//! Checks that a connected majority settles on one leader within a deadline.
+//!
+//! Only the harness knows which nodes run, reach each other and claim to lead. It records each
+//! period that exceeded the suite's deadline:
+//!
+//! ```text
+//! info election-timeout {"majority":["n2","n3"],"leaders":[],"since ms":4100,"for ms":10250}
+//! ```
+
+use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::histories::prose::count;
+use crate::history::History;
+use crate::notes::ElectionTimeout;
+
+/// Checks that no connected majority had no leader, or several, for longer than its deadline.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Elections;
+
+impl Checker for Elections {
+    fn name(&self) -> &'static str {
+        "elections"
+    }
+
+    fn check(&self, history: &History) -> Finding {
+        let anomalies: Vec<_> = history.notes_of().map(|note| anomaly(&note)).collect();
+        let verdict = if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid };
+        let summary = format!("{} missed the deadline", count(anomalies.len(), "election"));
+        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
+    }
+}
+
+fn anomaly(note: &ElectionTimeout) -> Anomaly {
+    let (name, claims) = if note.leaders.is_empty() {
+        ("no leader elected", "none of them".to_owned())
+    } else {
+        ("two leaders", format!("{} each", note.leaders.join(" and ")))
+    };
+    let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
+    Anomaly {
+        name: name.to_owned(),
+        key: None,
+        witness: Vec::new(),
+        because: format!(
+            "A majority ({}) was running and connected, but {claims} claimed to lead for {}, from \
+             {} into the run. That exceeds `must-elect-within`.",
+            note.majority.join(", "),
+            seconds(note.duration_ms),
+            seconds(note.since_ms),
+        ),
+        cycle: Vec::new(),
+    }
+}

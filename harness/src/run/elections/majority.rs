@@ -1,0 +1,77 @@
+//! Finds the nodes that are able to elect a leader.
+//!
+//! Only stopped processes and complete partitions leave such nodes. Under any other fault, such as a
+//! one-way partition or a slow disk, a correct protocol may never finish an election.
+
+use crate::cluster::Cluster;
+use crate::plan::fault::{Act, AnyFault, Tag};
+use crate::plan::targets::NodeGroup;
+use crate::run::nemesis::Nemesis;
+
+/// Returns the running members of `group` that reach each other and no other member, in the order
+/// of their names, if they are a majority.
+pub(super) fn connected_majority(
+    group: &NodeGroup,
+    cluster: &mut Cluster,
+    nemesis: &Nemesis,
+) -> Option<Vec<String>> {
+    if !nemesis.acts().all(is_clean_outage) {
+        return None;
+    }
+    let members: Vec<_> = cluster.probes().into_keys().collect();
+    let held = nemesis.held();
+    let mut running = members.clone();
+    running.retain(|it| cluster.is_running(it) && !held.contains(it));
+    let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
+    let links = &*cluster.links();
+    let mut side = majority_side(&voters, &running, |one, other| links.connects(one, other))?;
+    // An election may need another role, such as a lock service.
+    let is_able = others.iter().all(|it| side.contains(it))
+        && nemesis.restarting().all(|it| !side.contains(&it));
+    side.retain(|it| group.contains(it));
+    is_able.then_some(side)
+}
+
+/// Whether `act` only stops processes, or blocks links in both directions and on all ports.
+fn is_clean_outage(act: &Act) -> bool {
+    act.has(Tag::SharesNodes) || act.sides().is_some() && !act.has(Tag::NeedsNamespaces)
+}
+
+/// Returns those of `running` that reach exactly each other, and include most `voters`.
+fn majority_side(
+    voters: &[String],
+    running: &[String],
+    connects: impl Fn(&str, &str) -> bool,
+) -> Option<Vec<String>> {
+    let reached = |node: &String| -> Vec<String> {
+        running.iter().filter(|it| *it == node || connects(node, it)).cloned().collect()
+    };
+    running.iter().map(&reached).find(|side| {
+        side.iter().filter(|it| voters.contains(it)).count() > voters.len() / 2
+            && side.iter().all(|it| reached(it) == *side)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neither_a_half_nor_a_bridged_side_has_to_elect() {
+        let nodes = |names: &str| names.chars().map(String::from).collect::<Vec<_>>();
+        for (voters, running, blocked, expected) in [
+            ("abc", "abc", "", Some("abc")),
+            ("abc", "abc", "ab ac", Some("bc")),
+            ("abc", "bc", "ab", Some("bc")),
+            ("abc", "abc", "ab", None),
+            ("abc", "ab", "ab ac", None),
+            ("abcd", "ab", "", None),
+        ] {
+            let connects = |one: &str, other: &str| {
+                !blocked.split(' ').any(|link| link.contains(one) && link.contains(other))
+            };
+            let side = majority_side(&nodes(voters), &nodes(running), connects);
+            assert_eq!(side, expected.map(nodes), "{running} of {voters} without {blocked}");
+        }
+    }
+}

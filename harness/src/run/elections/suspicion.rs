@@ -1,0 +1,126 @@
+//! A period in which a connected majority seems to have no leader, or several.
+
+use std::time::Duration;
+
+use itertools::Itertools as _;
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::Cluster;
+use crate::cluster::leadership::{Standings, ask_within};
+use crate::cluster::probe::Probe;
+use crate::cluster::starvation::{Counts, longest_wait};
+use crate::cluster::tasks::JoinSet;
+
+const QUERY_PAUSE: Duration = Duration::from_millis(500);
+/// A longer gap between two answers counts as this much, because the machine may have stalled.
+const GAP_MAX: Duration = Duration::from_secs(2);
+
+pub(super) struct Suspicion {
+    pub(super) majority: Vec<String>,
+    pub(super) leaders: Vec<String>,
+    /// The times of the first and the last confirmation.
+    pub(super) since: Instant,
+    pub(super) confirmed_at: Instant,
+    /// The time between consecutive confirmations, without the nodes' waits for a CPU.
+    pub(super) confirmed_for: Duration,
+    /// Whether each of the leaders has other data, so that they are no rivals.
+    pub(super) has_separate_shards: bool,
+    /// The CPU waits at the last query. `None`: that query confirmed nothing.
+    waits: Option<Counts>,
+    query: JoinSet<Standings>,
+}
+
+impl Suspicion {
+    pub(super) fn new(majority: Vec<String>, leaders: Vec<String>) -> Suspicion {
+        Suspicion {
+            majority,
+            leaders,
+            since: Instant::now(),
+            confirmed_at: Instant::now(),
+            confirmed_for: Duration::ZERO,
+            has_separate_shards: false,
+            waits: None,
+            query: JoinSet::default(),
+        }
+    }
+
+    /// A node that joins or leaves the majority may rightly start another election.
+    pub(super) fn continues_with(&self, majority: &[String], leaders: &[String]) -> bool {
+        self.majority == majority && self.leaders == leaders
+    }
+
+    /// Keeps asking the nodes. Their answers also reach the journal, and so end a false suspicion.
+    pub(super) fn poll(&mut self, cluster: &Cluster) {
+        if let Some(Ok(standings)) = self.query.try_join_next() {
+            self.observe(&standings, Instant::now(), cluster.waits());
+        }
+        if self.query.is_empty() && !self.has_separate_shards {
+            let mut probes = cluster.probes();
+            probes.retain(|name, _| self.majority.contains(name));
+            self.query.spawn(async move {
+                sleep(QUERY_PAUSE).await;
+                ask_within(probes, Probe::request_timeout).await
+            });
+        }
+    }
+
+    fn observe(&mut self, standings: &Standings, now: Instant, waits: Counts) {
+        let before = self.waits.take();
+        let leaders = standings.keys().filter(|it| standings[*it].leads);
+        if standings.len() < self.majority.len() || !leaders.eq(&self.leaders) {
+            return;
+        }
+        self.has_separate_shards = self.leaders.len() > 1
+            && self.leaders.iter().map(|it| &standings[it].group).all_unique();
+        if let Some(before) = before {
+            let gap = (now - self.confirmed_at).min(GAP_MAX);
+            self.confirmed_for += gap.saturating_sub(longest_wait(&before, &waits));
+        } else if self.confirmed_for.is_zero() {
+            self.since = now;
+        }
+        self.confirmed_at = now;
+        self.waits = Some(waits);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use workloads::Standing;
+
+    use super::*;
+
+    fn nodes() -> Vec<String> {
+        vec!["n1".to_owned(), "n2".to_owned()]
+    }
+
+    #[test]
+    fn cpu_waits_stalls_and_missing_answers_do_not_count_against_the_deadline() {
+        let mut suspicion = Suspicion::new(nodes(), Vec::new());
+        let start = Instant::now();
+        for (now_ms, answers, waited_ms, confirmed_ms) in [
+            (500, 2, 0, 0),
+            (1000, 2, 0, 500),
+            (1500, 2, 400, 600),
+            (2000, 1, 400, 600),
+            (2500, 2, 400, 600),
+            (60_000, 2, 400, 2600),
+        ] {
+            let standings = nodes().into_iter().take(answers).map(|it| (it, Standing::default()));
+            let waits = Counts::from([("n1".to_owned(), (1, Duration::from_millis(waited_ms)))]);
+            suspicion.observe(&standings.collect(), start + Duration::from_millis(now_ms), waits);
+            assert_eq!(suspicion.confirmed_for.as_millis(), confirmed_ms, "at {now_ms} ms");
+        }
+    }
+
+    #[test]
+    fn leaders_of_different_shards_are_no_rivals() {
+        for (shards, are_separate) in [(["a", "b"], true), (["a", "a"], false)] {
+            let leaders =
+                shards.map(|it| Standing { leads: true, group: it.into(), ..Standing::default() });
+            let standings = nodes().into_iter().zip(leaders).collect();
+            let mut suspicion = Suspicion::new(nodes(), nodes());
+            suspicion.observe(&standings, Instant::now(), Counts::new());
+            assert_eq!(suspicion.has_separate_shards, are_separate);
+        }
+    }
+}
