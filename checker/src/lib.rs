@@ -76,11 +76,11 @@ pub use algorithms::linearizability::custom::{
 pub use algorithms::linearizability::{model, pbs, search, zones};
 pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
 pub use checkers::{
-    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues, Elections,
-    Crashes, Distribution, Eventual, FalseSiblings, Faults, Linearizability, Liveness, LostWrites,
-    MalformedNotes, Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection, Scaling,
-    Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation, Transactions,
-    Uninterrupted,
+    Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
+    Crashes, Distribution, Elections, Eventual, FalseSiblings, Faults, Linearizability, Liveness,
+    LostWrites, MalformedNotes, Overdrafts, Pipelines, Quiescence, Reaping, Recovery, Resurrection,
+    Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation,
+    Transactions, Uninterrupted,
 };
 #[doc(hidden)]
 pub use compat::{judge, panel, promise};

@@ -14,8 +14,8 @@ use self::objects::infer_properties;
 use self::unchecked::UncheckedResults;
 use crate::checkers::objects::etcd::EtcdModel;
 use crate::checkers::{
-    Activity, Assertions, CorruptValues, Crashes, Elections, Faults, MalformedNotes, Quiescence, Reaping,
-    Recovery, Scaling, Starvation,
+    Activity, Assertions, CorruptValues, Crashes, Elections, Faults, MalformedNotes, Quiescence,
+    Reaping, Recovery, Scaling, Starvation,
 };
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};

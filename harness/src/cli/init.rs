@@ -30,6 +30,8 @@ const STALE_READ: &str = r#"    reply = forward(request)
         return execute(request)  # keeps reads available
     return reply
 "#;
+/// The lines whose absence is the tutorial's second bug.
+const LOG_SYNC: &str = "    log.flush()\n    os.fsync(log)\n";
 
 /// Arguments of `schism init`
 #[derive(Debug, Args)]
@@ -124,11 +126,10 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     let mut suite = template!("suite.yaml").replace("client: { command: [CLIENT] }", client.suite);
     let mut server = template!("server.py").to_owned();
     if arguments.tutorial {
-        suite.truncate(suite.find("\nfaults:").expect("the template ends with its faults") + 1);
-        // With one workload, the tutorial's reports and its shrunk plan stay short.
-        suite = suite.split_inclusive('\n').filter(|line| !line.contains("cas-register")).collect();
-        server = server.replace(CORRECT_READ, STALE_READ);
+        suite = tutorial_suite(&suite);
+        server = server.replace(CORRECT_READ, STALE_READ).replace(LOG_SYNC, "");
     }
+    let suite = fit_to_machine(suite);
     let mut files =
         vec![("suite.yaml", &*suite), ("server.py", &server), (WORKFLOW_PATH, WORKFLOW)];
     files.extend(client.files);
@@ -137,19 +138,51 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     }
     write_files(directory, &files).map_err(Failure::usage)?;
     let enter = enter(directory);
+    let hosting = if WORKFLOW.contains("OWNER") {
+        "The workflow cannot run yet, because schism has no public repository: push a copy of\n\
+         schism to GitHub, and replace OWNER in the workflow with your account.\n\n"
+    } else {
+        ""
+    };
     say(&format!(
         "Created in {}:\n  \
          suite.yaml                    cluster, workload and faults; `start` runs your server\n  \
          {:30}read, write and compare-and-set; call your driver here\n  \
          {:30}the protocol loop, which needs no changes\n  \
          server.py                     an example server, until you use yours\n  \
-         {WORKFLOW_PATH:30}CI; set OWNER to where schism is hosted\n\n\
-         Run it: {enter}schism run suite.yaml",
+         {WORKFLOW_PATH:30}runs the suite on GitHub\n\n\
+         {hosting}Run it: {enter}schism run suite.yaml",
         directory.display(),
         client.files[0].0,
         client.files[1].0,
     ))?;
     Ok(0)
+}
+
+/// Keeps the cluster of `suite`. With one workload, the tutorial's runs and reports stay short.
+fn tutorial_suite(suite: &str) -> String {
+    let (cluster, _) = suite.split_once("# With `per-node`").expect("it precedes the workloads");
+    let lines = cluster.split_inclusive('\n').filter(|it| !it.starts_with("must-elect-within"));
+    lines.chain([template!("tutorial.yaml")]).collect()
+}
+
+/// Warns of what this machine cannot inject, and turns power losses into kills if it has no FUSE.
+fn fit_to_machine(suite: String) -> String {
+    if let Ok(Some(why)) = sandbox::doctor::obstacle() {
+        print_error(&format!(
+            "warning: the suite needs network namespaces, but schism {why}; see `schism doctor`"
+        ));
+    }
+    if sandbox::disk::has_fuse() || !suite.contains("power-loss") {
+        return suite;
+    }
+    print_error(
+        "warning: this machine cannot inject power loss without /dev/fuse, so the suite kills all \
+         nodes instead, which does not test fsync; see `schism doctor`",
+    );
+    let kill = "# With /dev/fuse, make this a `power-loss`, and uncomment its scenario.\n  - kill:";
+    let scenario = "- scenario: { name: power-loss";
+    suite.replace("- power-loss:", kill).replace(scenario, &format!("# {scenario}"))
 }
 
 /// Returns the next steps.

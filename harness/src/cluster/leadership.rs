@@ -30,7 +30,10 @@ pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
     }
 }
 
-pub(crate) async fn ask_within(nodes: BTreeMap<String, Probe>, timeout: fn(&Probe) -> Duration) -> Standings {
+pub(crate) async fn ask_within(
+    nodes: BTreeMap<String, Probe>,
+    timeout: fn(&Probe) -> Duration,
+) -> Standings {
     let asked = nodes
         .into_iter()
         .map(|(name, probe)| async move { Some((name, probe.role(timeout(&probe)).await.ok()?)) });

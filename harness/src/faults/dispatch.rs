@@ -109,7 +109,8 @@ impl FaultOptions for FaultSpec {
     }
 
     fn is_skipped(&self, suite: &Suite) -> bool {
-        matches!(self, Self::Scenario(it) if it.if_leader) && !suite.cluster.supports(Capability::Leader)
+        matches!(self, Self::Scenario(it) if it.if_leader)
+            && !suite.cluster.supports(Capability::Leader)
     }
 }
 

@@ -118,7 +118,8 @@ fn draw_entry(
     for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
         let mut exclusive = planned.iter().filter(|it| suite.faults[it.spec].is_exclusive());
         if exclusive.any(|it| {
-            window.after_operations.is_some() || it.may_overlap(window.at..window.at + window.lasting)
+            window.after_operations.is_some()
+                || it.may_overlap(window.at..window.at + window.lasting)
         }) {
             continue;
         }

@@ -36,7 +36,13 @@ impl<'r> Supervisor<'r> {
             .is_appointed()
             .then(|| Failover::new(suite.client_nodes(), run.recorder.clone()));
         let elections = ElectionWatch::new(suite, run.recorder.clone());
-        Supervisor { run, cluster, nemesis: Nemesis::new(run.recorder.clone()), elections, failover }
+        Supervisor {
+            run,
+            cluster,
+            nemesis: Nemesis::new(run.recorder.clone()),
+            elections,
+            failover,
+        }
     }
 
     /// Does the periodic work while faults may be active.

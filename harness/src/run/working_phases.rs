@@ -325,7 +325,9 @@ impl<'r> Work<'_, 'r> {
             Some(Step::Begin(number)) if self.quiet.postpones(self.planned(number)?, waited) => {
                 Some("the end of a test command's quiet period".to_owned())
             }
-            Some(Step::End(number)) if !is_futile && self.awaits_election(self.planned(number)?, waited) => {
+            Some(Step::End(number))
+                if !is_futile && self.awaits_election(self.planned(number)?, waited) =>
+            {
                 Some("an election or a scenario's first round (`must-elect-within`)".to_owned())
             }
             _ => None,

@@ -1,6 +1,6 @@
-"""An example to replace with your own server: a replicated key-value store, in memory.
+"""An example to replace with your own server: a replicated key-value store without failover.
 
-Usage: server.py ADDRESS PRIMARY_ADDRESS
+Usage: server.py ADDRESS PRIMARY_ADDRESS DATA_DIRECTORY
 
 Backups forward requests to the primary, and copy its data twice a second.
 Requests and replies are lines of text:
@@ -16,15 +16,35 @@ The reply UNAVAILABLE means that a request had no effect, and UNKNOWN that it ma
 
 import contextlib
 import json
+import os
 import socket
 import socketserver
 import sys
 import threading
 import time
 
-ADDRESS, PRIMARY = [(ip, int(port)) for ip, port in (it.split(":") for it in sys.argv[1:])]
+ADDRESS, PRIMARY = [(ip, int(port)) for ip, port in (it.split(":") for it in sys.argv[1:3])]
+DIRECTORY = sys.argv[3]
 data: dict[str, int] = {}
 update_lock = threading.Lock()
+
+
+def recover() -> None:
+    """Replays the log, and makes it durable: after a kill, its end may be only in the page cache."""
+    log.seek(0)
+    for line in log:
+        with contextlib.suppress(ValueError):  # a torn record, which was never acknowledged
+            data.update(json.loads(line.decode()))
+    os.fsync(log)
+    os.fsync(os.open(DIRECTORY, os.O_RDONLY))
+
+
+def store(changes: dict[str, int]) -> None:
+    """Logs changes before readers see them. The leading newline ends any torn record."""
+    log.write(f"\n{json.dumps(changes)}\n".encode())
+    log.flush()
+    os.fsync(log)
+    data.update(changes)
 
 
 def execute(request: str) -> str:
@@ -36,7 +56,7 @@ def execute(request: str) -> str:
         with update_lock:
             if command == "CAS" and data.get(arguments[0]) != int(arguments[1]):
                 return "MISMATCH"
-            data[arguments[0]] = int(arguments[-1])
+            store({arguments[0]: int(arguments[-1])})
         return "OK"
     return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
 
@@ -65,7 +85,8 @@ def replicate() -> None:
     while True:
         if (reply := forward("DUMP\n")).startswith("{"):
             with contextlib.suppress(ValueError):  # the primary died within its reply
-                data.update(json.loads(reply))
+                if changes := dict(json.loads(reply).items() - data.items()):
+                    store(changes)
         time.sleep(0.5)
 
 
@@ -82,6 +103,8 @@ class Server(socketserver.ThreadingTCPServer):
     request_queue_size = 128
 
 
-if ADDRESS != PRIMARY:
-    threading.Thread(target=replicate, daemon=True).start()
-Server(ADDRESS, Handler).serve_forever()
+with open(f"{DIRECTORY}/wal", "a+b") as log:
+    recover()
+    if ADDRESS != PRIMARY:
+        threading.Thread(target=replicate, daemon=True).start()
+    Server(ADDRESS, Handler).serve_forever()

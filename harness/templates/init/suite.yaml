@@ -2,33 +2,43 @@
 suite: my-server
 about: Reads and writes of registers are linearizable.
 must-recover: true # a cluster that does not serve again after the faults is invalid, not just unknown
+must-elect-within: 10s # so is a connected majority with no leader, or two, for this long
 
 cluster:
   nodes: 3
   target:
     # Starts one node in the foreground, as an ordinary user. Each node has its own IP address.
     # Variables: ip, port, node (n1), number (1), data and home (its directories), members (each with node and ip).
-    start: [python3, server.py, "{{ip}}:{{port}}", "{{members[0].ip}}:{{port}}"]
+    start: [python3, server.py, "{{ip}}:{{port}}", "{{members[0].ip}}:{{port}}", "{{data}}"]
     port: 7000
     client: { command: [CLIENT] }
     # ready: { http: "http://{{ip}}:{{port}}/health" }   # default: the port accepts connections
-    # leader: { command: [./is-leader, "{{ip}}"] }       # lets faults say `nodes: leader`
+    # leader: { command: [./is-leader, "{{ip}}"] }       # exits with 0 on the leader; set it if your server elects one
     # setup: [./create-tables, "{{ip}}"]                 # runs once, when all nodes are ready
     # files:                                             # written to {{home}} before the first start
     #   server.conf: |
     #     peers = {% for m in members %}{{m.ip}}:7001 {% endfor %}
 
+# With `per-node`, both sides of a partition get requests. `rate` is in operations per second.
 workloads:
-  - workload: { register: { keys: 2, ops-per-key: 50 } } # two keys at a time
-    clients: 6
-    placement: per-node # clients stay with their node, so both sides of a partition get requests
-    rate: 100 # operations per second, of all clients together
-    timeout: 2s
-  - { workload: { cas-register: {} }, clients: 3, placement: per-node, rate: 30, timeout: 2s } # compare-and-set
+  - { workload: { register: { keys: 2, ops-per-key: 50 } }, clients: 12, placement: per-node, rate: 60, timeout: 3s }
+  # Compare-and-sets race for one key, at first as fast as they can.
+  - { workload: { cas-register: { keys: 1 } }, clients: 9, placement: per-node, rate: { 3s: 2000, 4s: 30 }, arrivals: closed-loop, timeout: 3s }
+  # Each key is written once, so no overwrite hides a lost write.
+  - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 20, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 1s, faults: 6s, recovery: 1s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 90s, recovery: 2s, quiesce: 30s }
 
-# `schism faults` lists all faults. They should last longer than your server's election timeout.
+# `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
-  - partition: { shapes: [isolate], every: 1s, lasting: 2s }
+  - power-loss: { at-once: all, every: 9s, lasting: 200ms }
+  - pause: { every: 5s, lasting: 2s }
+  - kill: { every: 4s, lasting: 500ms }
+  - partition: { shapes: [isolate, one-way], every: 3s, lasting: 3s }
+  - impair: { like: slow, every: 7s, lasting: 3s }
+  # With a `leader` check, these take over. Their faults last until another leader is elected.
+  - scenario: { name: power-loss-before-failover, at: 35s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: returning-leader, at: 50s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: deposed-leader, at: 65s, lasting: 10s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: isolated-leader, at: 75s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }

@@ -211,7 +211,7 @@ impl Document {
             phases: Phases { warm_up, faults, recovery, quiesce },
             timeouts: Timeouts::default(),
             must_recover: false,
-must_elect_within: None,
+            must_elect_within: None,
             accept_first_start_failures: false,
             expect_recovery: None,
             swarm: false,

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{DURATION_MAX, Mistake, Suite, maybe_duration, one_second, steps};
 use crate::plan::fault::{AnyFault, Tag};
-use crate::plan::targets::Capability;
 use crate::plan::schema::values::DurationText;
+use crate::plan::targets::Capability;
 
 /// The key `timeouts` of a suite. `None` selects a default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -90,7 +90,10 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mist
     phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-        return Err(Mistake::at(steps!["must-elect-within"], "must be above zero and at most 7 days"));
+        return Err(Mistake::at(
+            steps!["must-elect-within"],
+            "must be above zero and at most 7 days",
+        ));
     }
     if suite.must_recover && !suite.expects_recovery() {
         let mistake = Mistake::at(steps!["expect-recovery"], "contradicts `must-recover: true`");

@@ -179,7 +179,7 @@ fn add_cell<'g>(
         phases: column.phases.clone(),
         timeouts: row.timeouts.unwrap_or_default(),
         must_recover: false,
-must_elect_within: None,
+        must_elect_within: None,
         accept_first_start_failures: false,
         expect_recovery: None,
         swarm: column.swarm,

@@ -3,6 +3,8 @@
 use std::env;
 use std::path::Path;
 
+use harness::plan::Plan;
+use harness::plan::suite::Suite;
 use itertools::Itertools as _;
 
 use super::Page;
@@ -31,6 +33,59 @@ fn init_writes_nothing_if_one_of_its_files_exists() {
 }
 
 #[test]
+fn the_leader_scenarios_run_undisturbed_and_only_with_a_leader_check() {
+    let template = include_str!("../../../templates/init/suite.yaml");
+    for (key, scenarios) in [("# leader:", 0), ("leader:", 4)] {
+        let suite = Suite::parse("suite.yaml", &template.replace("# leader:", key)).unwrap();
+        for seed in 0..20 {
+            let plan = Plan::resolve(suite.clone(), seed);
+            assert_eq!(plan.left_out(), [""; 0]);
+            let (exclusive, random): (Vec<_>, Vec<_>) =
+                plan.faults.iter().partition(|it| it.act.kind() == "scenario");
+            assert_eq!(exclusive.len(), scenarios);
+            assert!(exclusive.iter().all(|it| random.iter().all(|other| other.end() <= it.at)));
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn without_fuse_init_warns_and_kills_all_nodes_instead() {
+    require::user_namespaces();
+    let here = Workspace::new();
+    let script = r#"mount -t tmpfs none /dev && exec "$0" init"#;
+    let mut command = here.program("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", script, SCHISM]);
+    assert_has(&expect(&mut command, 0).err, "cannot inject power loss");
+    here.write("suite.yaml", &here.read("suite.yaml").replace("# leader:", "leader:"));
+    let plan = here.schism("run suite.yaml --plan-only", 0).out;
+    assert!(plan.contains("returning-leader") && !plan.contains("power-loss"), "{plan}");
+}
+
+/// Replaces the generated faults with six seconds of `fault`, and removes the initial burst.
+fn shorten_suite(here: &Workspace, fault: &str) {
+    let suite = here
+        .read("suite.yaml")
+        .replace("warm-up: 4s, faults: 90s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
+        .replace("3s: 2000, ", "3s: 30, ");
+    let (head, _) = suite.split_once("\nfaults:").unwrap();
+    here.write("suite.yaml", &format!("{head}\nfaults:\n  - {fault}\n"));
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_example_server_survives_power_losses_only_with_its_fsync() {
+    require::target(&["python3"]);
+    require::fuse();
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "power-loss: { at-once: all, every: 1s, lasting: 100ms }");
+    assert_has(&here.schism("run suite.yaml --seed 1", 0).out, "elections: `must-elect-within`");
+    here.write("server.py", &here.read("server.py").replace("os.fsync(", "("));
+    assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "lost acknowledged write");
+}
+
+#[test]
 fn a_failed_build_ends_the_run_without_a_verdict() {
     let here = Workspace::new();
     let target =
@@ -51,12 +106,13 @@ fn a_build_may_leave_a_daemon_that_holds_its_output() {
     assert_has(&here.schism("run built.yaml", 0).err, "42 ok");
 }
 
-/// Runs the project as generated, with the tutorial's bug, and with a server that answers some reads
+/// Runs the generated server and client, with the tutorial's bug, and with a server that answers some reads
 /// with errors or with junk.
 fn assert_project_works(language: &str, compiler: &str) {
     require::target(&["python3", compiler]);
     let here = Workspace::new();
     here.schism(&format!("init --client {language}"), 0);
+    shorten_suite(&here, "partition: { shapes: [isolate], every: 1s, lasting: 2s }");
     let run = |code| expect(here.command("run suite.yaml --seed 1").envs(CARGO_ENVIRONMENT), code);
     assert_has(&run(0).out, "2 faults, 2 with evidence");
     assert_has(&here.read("runs/my-server/latest/history.jsonl"), r#""type":"ok","f":"cas""#);

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod calibration;
+mod elections;
 mod evidence;
 pub(crate) mod own_checkers;
 mod recovery;
