@@ -6,7 +6,7 @@ use clap::Command;
 
 /// All visible commands, the most used first.
 const GROUPS: [(&str, &[&str]); 8] = [
-    ("Run tests", &["run", "check", "explore", "swarm", "crash-points", "merge"]),
+    ("Run tests", &["run", "check", "explore", "crash-points", "merge"]),
     ("Get started", &["init", "demo", "suites", "targets", "workloads", "faults", "doctor"]),
     ("Break a cluster by hand", &["up", "ctl", "exec"]),
     ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle", "report", "serve"]),

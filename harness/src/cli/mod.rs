@@ -106,7 +106,7 @@ enum Command {
     /// Search for bugs with random clusters, workloads and faults
     Explore(explore::ExploreArguments),
     /// Run `explore`, for one minute by default
-    #[command(mut_arg("time_limit", |argument| argument.default_value("1m")))]
+    #[command(hide = true, mut_arg("time_limit", |argument| argument.default_value("1m")))]
     Swarm(explore::ExploreArguments),
     /// Check the states that a crash can leave on a disk
     CrashPoints(crash_points::CrashPointsArguments),
