@@ -24,7 +24,7 @@ pub use results::Snapshot;
 pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
 pub use workloads::{
-    BoxFuture, ChaCha8Rng, Client, Completion, Connector, Datatype, Driver, Generator, Invocation,
+    BoxFuture, BrokenClient, CheckerCommand, ClientOptions, OperationKind, OptionsError, Variation, antithesis::Assertions, test_template::QuietRequests, ChaCha8Rng, Client, Completion, Connector, Datatype, Driver, Generator, Invocation,
     Operations, Speaks as Protocol, Standing as Leadership, Workload, WorkloadOptions,
     registry::register as register_workload,
 };
@@ -37,7 +37,7 @@ pub use crate::{
     plan::{Plan, fault::Impaired, suite::Suite},
     targets::{
         Capability, Launch, MayExit, Mistake as ValidationError, NodeContext, NodeGroup, NodeKind,
-        Peer, ReplicaState, RestartPolicy, StartCondition, Status, Target, membership,
+        Peer, ReplicaState, RestartPolicy, Sign as MarkSource, StartCondition, Status, Target, membership,
         register as register_target,
     },
     trials::runner::{RunResult, Runner},

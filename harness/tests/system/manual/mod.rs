@@ -1,5 +1,6 @@
 //! Tests the manual: its links, terms and examples, and the pages that are generated.
 
+mod api;
 mod dynamo;
 mod examples;
 mod generated;
