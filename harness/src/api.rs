@@ -24,9 +24,10 @@ pub use results::Snapshot;
 pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
 pub use workloads::{
-    BoxFuture, BrokenClient, CheckerCommand, ClientOptions, OperationKind, OptionsError, Variation, antithesis::Assertions, test_template::QuietRequests, ChaCha8Rng, Client, Completion, Connector, Datatype, Driver, Generator, Invocation,
-    Operations, Speaks as Protocol, Standing as Leadership, Workload, WorkloadOptions,
-    registry::register as register_workload,
+    BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
+    Connector, Datatype, Driver, Generator, Invocation, OperationKind, Operations, OptionsError,
+    Speaks as Protocol, Standing as Leadership, Variation, Workload, WorkloadOptions,
+    antithesis::Assertions, registry::register as register_workload, test_template::QuietRequests,
 };
 
 #[doc(inline)]
@@ -37,8 +38,8 @@ pub use crate::{
     plan::{Plan, fault::Impaired, suite::Suite},
     targets::{
         Capability, Launch, MayExit, Mistake as ValidationError, NodeContext, NodeGroup, NodeKind,
-        Peer, ReplicaState, RestartPolicy, Sign as MarkSource, StartCondition, Status, Target, membership,
-        register as register_target,
+        Peer, ReplicaState, RestartPolicy, Sign as MarkSource, StartCondition, Status, Target,
+        membership, register as register_target,
     },
     trials::runner::{RunResult, Runner},
 };

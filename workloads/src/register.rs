@@ -42,13 +42,11 @@ key_options! {
     read_ratio as "read-ratio": f64 = 0.5 in 0.0..=1.0,
     /// The share of deletes among all updates, from 0 to 1.
     delete_ratio as "delete-ratio": f64 = 0.0 in 0.0..=1.0,
-    /// Write-delete cycles per key. With more than one, each ends with a delete, and the key is
-    /// idle between them.
+    /// Rounds of `ops-per-key` operations on each key. Between rounds the key is deleted and left idle,
+    /// so that its tombstone can be collected.
     lives as "lives": u64 = 1 in 1..=1_000_000,
     ;
-    /// Whether values are long: some kilobytes of letters follow each number, and each read
-    /// verifies them. Most of the data on disk then comes from clients, so disk corruption is
-    /// detected.
+    /// Whether values are padded with 4000 verified bytes, to detect corruption.
     long_values: bool,
     /// For the bundled store: whether values have a distant expiry time, and deletes make them expire.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

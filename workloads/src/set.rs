@@ -52,7 +52,8 @@ key_options! {
     /// The share of reads among all operations, from 0 to 1.
     read_ratio as "read-ratio": f64 = 0.25 in 0.0..=1.0,
     ;
-    /// Where an add takes its context from. Only the bundled store has contexts.
+    /// For the bundled store: the source of an add's causal context. It is `after-read` (the default),
+    /// `chained` (the last write) or `blind` (none). Every eighth add reads first regardless.
     #[serde(skip_serializing_if = "options::is_default")]
     adds: Adds,
     /// For the bundled store: whether a read of several siblings records their number as its `version`.

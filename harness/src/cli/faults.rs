@@ -18,29 +18,9 @@ const PREFACE: &str = "\
 
 <!-- Generated from the registry of faults. -->
 
-Every fault that a suite can inject, with its parameters and the evidence that it took effect. `schism faults` prints the \
-same. How each of them is produced is described in [sandbox.md](../internals/sandbox.md); the keys `every`, `at`, \
-`after-operations` and `lasting`, which all of them have, and the node selectors, in [suites.md](suites.md#faults).
-
-A run is `Unknown`, never `Valid`, if half or more of the faults that one entry of a suite asked for, or the only one, left no \
-evidence. A cancelled fault does not count if another of its kind took effect.
-";
-
-/// The end of the page `docs/reference/faults.md`.
-const CUSTOM: &str = "
-## Faults of your own
-
-A Rust program that depends on schism implements `harness::api::CustomFault`, whose documentation has an example, and calls \
-`harness::api::register_fault::<MyFault>()` at the start of `main`.
-
-| you write | schism provides |
-|---|---|
-| a struct with the options, which derives `Deserialize` | the keys of the schedule, `nodes` and `at-once`; errors with line numbers |
-| `inject` and `heal` | the chosen nodes, their client addresses, and the `Cluster` |
-| the `Evidence` that they return | the history, the report, and `Unknown` if the fault had no effect |
-
-The options are written to the plan, so that program can replay, shrink and explore such runs. The plain `schism` command \
-cannot read their plans.
+`schism faults` prints this list. Each fault also takes the [keys that schedule it and select its nodes](suites.md#faults), \
+and must leave [evidence](evidence.md#the-faults-reached-the-server) of its effect. [The sandbox](../internals/sandbox.md) \
+explains the mechanisms, and you can [write a fault in Rust](../guides/library.md#write-a-fault).
 ";
 
 /// The parameters that every fault has, which follow the list.
@@ -140,7 +120,22 @@ fn paragraph(head: &str, text: &str) -> String {
 
 /// Returns the page `docs/reference/faults.md`.
 fn markdown() -> String {
-    catalogue().fold(PREFACE.to_owned(), |page, entry| page + &section(entry)) + CUSTOM
+    let lacking = |key: &str| {
+        let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
+        faults.map(name).collect::<Vec<_>>().join("`, `")
+    };
+    let preface = format!(
+        "{PREFACE}\nThere is no `at-once` for `{}`, and no `nodes` for `{}`.\n",
+        lacking("at-once"),
+        lacking("nodes"),
+    );
+    catalogue().fold(preface, |page, entry| page + &section(entry))
+}
+
+/// Whether the page on suites describes this parameter, because it means the same as for `kill`.
+fn is_common(parameter: &Parameter) -> bool {
+    let mut common = catalogue().filter(|it| it.kind == "kill").flat_map(|it| it.parameters);
+    ["nodes", "at-once"].contains(&parameter.name) && common.any(|it| it.means == parameter.means)
 }
 
 fn section(entry: &Entry) -> String {
@@ -150,7 +145,7 @@ fn section(entry: &Entry) -> String {
     let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
     let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
     let row = |it: &Parameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
-    let rows: String = parameters.iter().map(row).collect();
+    let rows: String = parameters.iter().filter(|it| !is_common(it)).map(row).collect();
     let table = match &rows[..] {
         "" => String::new(),
         rows => format!("| key | type | meaning |\n|---|---|---|\n{rows}\n"),

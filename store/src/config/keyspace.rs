@@ -9,28 +9,28 @@ use super::{Causality, Level};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Keyspace {
-    /// How conflicting writes are resolved.
+    /// How conflicting writes are resolved: `register` (linearizable if `r + w > n`), `consensus` (also
+    /// for conditional writes), `lww` (last write wins) or `siblings`.
     pub policy: Policy,
     /// The number of replicas of each key in each data centre.
     #[schemars(range(min = 1))]
     pub n: usize,
-    /// The replies a read waits for.
+    /// The replies a read waits for: a number, or a level such as `LOCAL_QUORUM`.
     pub r: Level,
     /// The acknowledgements a write waits for.
     pub w: Level,
-    /// Whose replies and acknowledgements count.
+    /// Which nodes count: `strict` (the default), or `sloppy` to use fallback replicas.
     #[serde(default, skip_serializing_if = "Quorum::is_default")]
     pub quorum: Quorum,
-    /// How to tell whether one write is later than another or concurrent with it; only for policy
-    /// `siblings`.
+    /// How `siblings` orders writes: `dotted` (the default), or `server-vector`, which loses writes by
+    /// design.
     #[serde(default, skip_serializing_if = "Causality::is_default")]
     pub causality: Causality,
     /// The maximum number of pairs in a server vector, above which the oldest is dropped; without
     /// it none is dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vector_limit: Option<usize>,
-    /// The number of siblings above which a write that would add one is refused; only for policy
-    /// `siblings`.
+    /// The number of siblings beyond which a write is refused. Default: 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_siblings: Option<usize>,
 }

@@ -50,7 +50,8 @@ pub struct CustomOptions {
     operations: Vec<CustomOperation>,
     /// Built-in properties to check.
     checkers: Vec<Promise>,
-    /// The model for `linearizability`. Absent: inferred from the names of the operations.
+    /// The model for `linearizability`, which `checkers` must list. By default it is inferred from the
+    /// names of the operations.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ModelName::ALL.map(ModelName::name)))]
     model: Option<String>,

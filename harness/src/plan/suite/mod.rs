@@ -88,7 +88,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 #[schemars(title = "schism suite")]
 #[expect(clippy::struct_excessive_bools, reason = "independent keys of a file")]
 pub struct Suite {
-    /// Name of the suite and of its run directory.
+    /// The name of the suite and of its run directory: letters, digits, `-` and `_`.
     #[schemars(pattern("^[A-Za-z0-9_-]+$"), extend("type" = ["string", "integer", "boolean"]))]
     pub suite: String,
     /// What the suite shows, in a sentence or two.
@@ -97,8 +97,7 @@ pub struct Suite {
     /// Default values for `{{name}}` in the suite's values, which `schism sweep --vary` overrides.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub variables: BTreeMap<String, String>,
-    /// The checker that must report a violation, in a suite that is expected to be invalid. `None`:
-    /// no checker may report one.
+    /// The checker that `selftest` and `shrink` expect to fail. It does not affect the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found_by: Option<String>,
     /// Bugs that are reported as known, and do not fail the job.
@@ -108,13 +107,14 @@ pub struct Suite {
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<Bug>,
-    /// Nodes and keyspaces.
+    /// The nodes and their servers.
     pub cluster: ClusterSpec,
     /// Groups of clients and their operations.
     #[serde(with = "singleton_map_recursive")]
     #[schemars(with = "Vec<Load>", length(min = 1))]
     pub workloads: Vec<Load>,
-    /// Workloads that only `schism explore` uses, one at a time and in place of `workloads`.
+    /// Further workloads for `schism explore`, which uses one of them in place of `workloads` in half
+    /// of its runs.
     #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Option<Vec<Load>>", !default)]
     pub explore_workloads: Vec<Load>,
@@ -143,7 +143,8 @@ pub struct Suite {
     /// The virtual machine of `--record`. Other runs ignore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<vm::RecordOptions>,
-    /// Whether each run uses a random subset of the faults, each faster by a random factor.
+    /// Whether each seed injects a random subset of the faults, 1 to 4 times as fast. Faults mask each
+    /// other, so subsets find different bugs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swarm: bool,
     /// Faults injected while clients work.
@@ -157,7 +158,8 @@ pub struct Suite {
 #[serde(deny_unknown_fields, rename_all = "kebab-case", remote = "Self")]
 #[schemars(rename = "Cluster", extend("anyOf" = [{ "required": ["nodes"] }, { "required": ["target"] }]))]
 pub struct ClusterSpec {
-    /// Number of nodes. A Compose file implies it.
+    /// The number of nodes, which are named `n1`, `n2` and so on. Required unless a Compose file
+    /// implies it.
     #[serde(default = "unspecified")]
     #[schemars(range(min = 1, max = NODES_MAX), skip_serializing_if = "is_unspecified")]
     pub nodes: usize,
@@ -167,10 +169,10 @@ pub struct ClusterSpec {
     /// Autoscaling policy. `None`: only faults change the membership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale: Option<Policy>,
-    /// The servers to test. `None`: the bundled store.
+    /// The servers to test. Default: `schism`, the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<TargetSpec>,
-    /// The machine of each node. Empty: all run on this one.
+    /// The machine of each node. By default all run on this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<NodeName, Host>")]
     pub hosts: BTreeMap<String, Host>,
@@ -190,15 +192,16 @@ pub struct ClusterSpec {
     /// the store's default, which runs of a few minutes never reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<usize>,
-    /// Whether a power loss can lose any sector of an append, even in a new block. `None`: only for
+    /// Whether a power loss can lose any sector of an append, even in a new block. Default: only for
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
-    /// The version of the disk model for an external target. `None`: in a suite the newest, and in a plan `v1`.
+    /// The version of the disk model for an external target. Default: the newest, but `v1` in a plan or
+    /// with `append-holes: false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_model: Option<DiskModel>,
-    /// Whether the files written before the cluster is first ready become durable then. `None`: in a
-    /// suite they do, and in a plan they do not.
+    /// Whether the files that an external target writes before the cluster is first ready become
+    /// durable then. Default: `true`, but `false` in a plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
@@ -217,8 +220,7 @@ pub struct ClusterSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeWeights")]
     pub weights: Weights,
-    /// The nodes of each data centre. Empty: all are in one. Otherwise each keyspace has its `n`
-    /// replicas in each.
+    /// The nodes of each data centre, as in `{ east: [n1, n2], west: [n3] }`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeGroups")]
     pub datacentres: Places,
@@ -226,10 +228,11 @@ pub struct ClusterSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeGroups")]
     pub racks: Places,
-    /// Impairment of all links between data centres, active during the whole run.
+    /// A permanent impairment of the links between data centres, such as `{ delay: 5ms, loss: 0.001 }`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wan: Option<Impairment>,
-    /// Impairment of all links between nodes, active during the whole run. It adds to `wan`.
+    /// A permanent impairment of all links between nodes, which adds to `wan`. `{ delay: 5ms, tail: 2ms
+    /// }` delays each packet by 5 ms plus an exponential time with a mean of 2 ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lan: Option<Impairment>,
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Only the bundled store
@@ -272,20 +275,21 @@ impl<'de> Deserialize<'de> for ClusterSpec {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Load {
-    /// Kind of the operations, and their keyspace.
+    /// The operations that the clients send.
     pub workload: WorkloadSpec,
     /// Number of clients. Each has one operation in flight.
     #[schemars(range(min = 1, max = validate::CLIENTS_MAX))]
     pub clients: u32,
-    /// The nodes that the clients use.
+    /// The nodes that the clients use. `any`, `{ role: router }` and `{ datacentre: west }` move a
+    /// client when its node does not answer; `per-node` and `{ nodes: [n1, n2] }` pin clients to nodes.
     #[serde(default, with = "singleton_map")]
     #[schemars(with = "Placement")]
     pub placement: Placement,
-    /// Operations per second of all these clients together, which may change with time. `None`: as
-    /// fast as possible.
+    /// Operations per second of all these clients together; unlimited by default. `{ 5s: 40, 15s: 360
+    /// }` rises linearly between these times, and is constant before and after.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
-    /// Open-loop or closed-loop arrivals. `None`: an open loop if there is a rate.
+    /// When operations are sent: `constant` (the default with a `rate`), `poisson` or `closed-loop`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arrivals: Option<ArrivalProcess>,
     /// How long a client waits for a reply before it records the operation as `info`.
@@ -330,7 +334,8 @@ pub struct Phases {
     #[serde(with = "duration")]
     #[schemars(with = "DurationText")]
     pub faults: Duration,
-    /// Clients work on the healed cluster.
+    /// Clients work on the healed cluster. Unless it is zero, it counts from when the cluster serves
+    /// again.
     #[serde(with = "duration")]
     #[schemars(with = "DurationText")]
     pub recovery: Duration,

@@ -46,39 +46,43 @@ macro_rules! store_options {
 }
 
 store_options! {
-    /// Keyspaces by name, which is the prefix of a key before its first `:`.
+    /// Keyspaces by name, which is the prefix of a key before its first `:`. Required.
     keyspaces: BTreeMap<String, Keyspace> = BTreeMap::new(),
-    /// When a write is durable: `always`, or with an fsync at an interval such as `100ms`.
+    /// When to fsync: `always` (the default), `never`, or at an interval such as `100ms`.
     sync: Sync = Sync::default(),
-    /// How long a node tries to reach a quorum before it reports an error.
+    /// How long a coordinator waits for a quorum. Default: `500ms`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
     timeout: Duration = half_a_second(),
-    /// How often nodes remove tombstones. If it is set, a run must show that some were removed.
+    /// How often nodes remove tombstones: `1m` by default, and at least `10ms`. If it is set, a run
+    /// must show that some were removed.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
     reap_every: Duration = None,
-    /// The size at which a node flushes its memtable.
+    /// The size at which a node flushes its memtable. Use about `4000` to exercise compaction. Default:
+    /// 64 MiB.
     memtable_bytes: usize = None,
-    /// The size of all hints that a node keeps.
+    /// The size of all hints that a node keeps. Default: 64 MiB.
     hint_bytes: usize = None,
-    /// The age at which a node drops an undelivered hint.
+    /// The age at which a node drops a hint. With sloppy quorums, a longer outage can lose acknowledged
+    /// writes. Default: `3h`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
     hint_age: Duration = None,
-    /// The interval between gossip rounds.
+    /// The interval between gossip rounds, from `10ms` to `250ms`. Default: `100ms`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
     gossip_every: Duration = None,
-    /// Shares of the ring by node. The default is 1.
+    /// Each node's share of the ring, from 0 to 1000, as in `{ n1: 2 }`. Default: 1.
     #[schemars(with = "NodeWeights")]
     weights: Weights = Weights::new(),
-    /// The nodes of each rack. Replicas are on different racks as far as possible.
+    /// The nodes of each rack, as in `{ r1: [n1, n2], r2: [n3] }`.
     #[schemars(with = "NodeGroups")]
     racks: Places = Places::new(),
     /// How many nodes, the last ones, are not members at first. They can `join` later.
     spares: usize = 0,
-    /// The policy by which nodes join and leave as the load changes.
+    /// The policy by which spares join and members leave during the phase `faults`. It follows the
+    /// measured load, so runs with one seed differ. The suite `elastic` is an example.
     scale: Policy = None,
 }
 

@@ -15,31 +15,37 @@ use crate::plan::targets::Capability;
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Timeouts {
-    /// For each step of a start or restart: a node gets ready, joins the others, and accepts a client.
+    /// For each step of starting a node. Default: `20s`, but `2m` for an external target's first answer
+    /// and for creating a NATS stream or an S3 bucket.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub startup: Option<Duration>,
-    /// For the target's `setup` command.
+    /// For each `setup` command. Default: `20s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub setup: Option<Duration>,
-    /// For the target's `ready`, `leader` and `promote` commands.
+    /// For each `ready`, `leader`, `promote` and `membership` command. Default: `5s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub command: Option<Duration>,
-    /// For each connection and request of the harness itself.
+    /// For each connection and request of the harness itself. Default: the longest workload `timeout`,
+    /// and at least `1s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub connect: Option<Duration>,
-    /// How long a node may leave the final reads without any answer.
+    /// How long a node may leave the final reads unanswered. Default: the shorter of `15s` and
+    /// `quiesce`, but longer for slow clients.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub final_reads: Option<Duration>,
-    /// By how much the warm-up is extended at most, until each workload has had an update acknowledged.
+    /// How much longer than `phases.warm-up` faults wait for acknowledged updates. Default: the longer
+    /// of `1m` and `startup`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub warm_up: Option<Duration>,
-    /// How long the cluster may take to serve reads and updates again, after the clients have stopped.
+    /// How long the cluster may take to serve again, after the planned phases and the last fault have
+    /// ended. Time that nodes wait for a CPU extends it. Default: the longest of `1m`, `startup` and
+    /// `quiesce`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub recovery: Option<Duration>,

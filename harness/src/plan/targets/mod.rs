@@ -69,26 +69,28 @@ pub enum TargetSpec {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Description {
-    /// The built-in target that this one is a variant of.
+    /// A built-in target from which to inherit the other keys. The bundled store and targets in Rust
+    /// accept only `program`, `build`, `actions` and `fail-on-log`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetName")]
     pub like: Option<String>,
-    /// Selects the bundled store, with these options. Parsing moves them into the cluster's fields.
+    /// Selects the bundled store, with these options.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schism: Option<StoreOptions>,
     /// A Compose file that describes the nodes, or a map with `file` and what its services do in the test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compose: Option<compose::Compose>,
-    /// The program, for `{{program}}` in the other fields.
+    /// The executable, as in `{ like: etcd, program: /opt/etcd }`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// The container image in which servers run: a `docker save` archive, an OCI directory or a local Docker image.
+    /// The container image in which servers run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// The path in the image at which `{{data}}` also appears. `None`: it holds the image's volumes.
+    /// The data directory in the image. Default: the image's volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<String>,
-    /// A command that compiles the server or client. It runs before each run, on this machine.
+    /// A command that runs on this machine, with network access, before every run, replay and
+    /// benchmark. It is not a template.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub build: Vec<String>,
     /// The command that starts a node, as a list of arguments.
@@ -101,7 +103,8 @@ pub struct Description {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub stop_signal: Option<StopSignal>,
-    /// How long `restart` waits for a clean shutdown. The default is 30 seconds.
+    /// How long `restart` waits for a clean shutdown. Default: `30s`, but one or two minutes in
+    /// built-in targets.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub stop_timeout: Option<Duration>,
@@ -111,24 +114,26 @@ pub struct Description {
     /// Environment variables of the servers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub environment: BTreeMap<String, String>,
-    /// The port for clients.
+    /// The port for clients. Default: 7000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Its other ports. A host on which one of them is in use is refused.
+    /// Further ports that must be free on remote hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_ports: Vec<u16>,
-    /// Readiness check. `None`: the node accepts a client connection.
+    /// A check that the node serves clients. By default it must accept a connection.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub ready: Option<Check>,
-    /// Check that succeeds on the leader. `None`: the client protocol detects the leader.
+    /// A check that the node is the leader, which runs throughout a test. A fault of the leader must
+    /// last longer than the check takes. Built-in clients other than `s3` need none.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub leader: Option<Check>,
-    /// The command that forms the cluster, once all nodes are ready.
+    /// A command that forms the cluster. It runs once all nodes are ready, with the variables of `n1`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub setup: Vec<String>,
-    /// When a node is started again after it has exited by itself. The default is never.
+    /// When a node that has exited by itself is started again: `never` (the default), `on-failure` or
+    /// `always`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartPolicy>,
     /// Whether an exit that `restart` follows is no violation, or the exit codes for which that holds.
@@ -137,21 +142,22 @@ pub struct Description {
     /// A command that runs after each start of a node, and is repeated until it succeeds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub after_start: Vec<String>,
-    /// Names by which nodes, commands and clients find a node.
+    /// Names by which nodes, commands and clients find a node, such as `["{{node}}.db.test"]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub host_names: Vec<String>,
     /// The command that makes a node the primary, for servers that do not elect one themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub promote: Vec<String>,
-    /// The client for this target.
+    /// A built-in client, or a `command` that speaks the client protocol.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,
     /// The user, password and database of the client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<LoginSpec>,
-    /// The operations that the client implements for each datatype, such as `queue: [enqueue, dequeue]`. Workloads
-    /// that need others are refused. Empty: a subprocess client is taken to implement all.
+    /// What the client implements, as in `{ queue: [enqueue, dequeue] }`, so that other workloads are
+    /// refused before the run. The datatypes are `register`, `siblings`, `set`, `transactions`,
+    /// `counter`, `unique-ids`, `queue`, `lock`, `log`, `watch` and `custom`. Default: everything.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub operations: BTreeMap<String, Vec<String>>,
     /// The URL of a node's metrics, in the text format of Prometheus.
@@ -164,16 +170,18 @@ pub struct Description {
     /// Groups of nodes with their own commands, in the order in which they start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<NodeRole>,
-    /// Whether each node has its own `/tmp`. `None`: only if the target has roles.
+    /// Whether each node has its own `/tmp`. Default: only with `roles`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private_tmp: Option<bool>,
-    /// Regular expressions. A matching line in a node's output makes the run invalid.
+    /// Regular expressions. A matching line of a node's log makes the run invalid, even during a fault
+    /// or shutdown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fail_on_log: Vec<String>,
     /// The commands behind the faults `join`, `leave`, `remove` and `replace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipCommands>,
-    /// Admin commands by name, such as a compaction. Each must be safe on any node at any time.
+    /// Admin commands by name, for `command: { action: NAME }`. Scenarios and `explore` run them on any
+    /// node at any time.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub actions: BTreeMap<String, Vec<String>>,
 }
@@ -185,12 +193,12 @@ pub struct Description {
 pub struct MembershipCommands {
     /// Prints the names or IP addresses of all members, as this node sees them.
     pub list: Vec<String>,
-    /// Adds `subject`, which has been started. Empty: a node joins by itself.
+    /// Adds `subject`, which was just started with a lost disk. Omit it if a node joins by itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub add: Vec<String>,
     /// Removes `subject`, which may be unreachable.
     pub remove: Vec<String>,
-    /// Decommissions `subject`, which is running. Empty: `remove` does that.
+    /// Decommissions `subject`, which is running. Default: `remove`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leave: Vec<String>,
     /// The size below which the cluster does not shrink. The default is 2.

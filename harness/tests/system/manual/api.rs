@@ -41,9 +41,11 @@ fn the_api_exports_every_type_that_its_traits_mention() {
     let exported: BTreeSet<_> = exports.flat_map(type_names).collect();
 
     // Comments, hidden methods, other attributes, and the bodies of provided methods.
-    let ignored = r"(?s)//[^\n]*|#\[doc\(hidden\)\].*?(?:\n    \}|\{\}\n)|#\[.*?\]\n| \{\n {8}.*?\n    \}";
+    let ignored =
+        r"(?s)//[^\n]*|#\[doc\(hidden\)\].*?(?:\n    \}|\{\}\n)|#\[.*?\]\n| \{\n {8}.*?\n    \}";
     let ignored = Regex::new(ignored).unwrap();
-    let code = ["checker/src", "workloads/src", "harness/src"].map(|it| sources(&project(it))).concat();
+    let code =
+        ["checker/src", "workloads/src", "harness/src"].map(|it| sources(&project(it))).concat();
     let mut mentioned = BTreeSet::new();
     for rest in code.split("\npub trait ").skip(1) {
         if type_names(rest).next().is_some_and(|name| exported.contains(name)) {
@@ -54,6 +56,8 @@ fn the_api_exports_every_type_that_its_traits_mention() {
     for name in ["Finding", "OperationKind", "Launch", "ChangeError"] {
         assert!(mentioned.contains(name), "the search has missed `{name}`");
     }
-    mentioned.retain(|name| !exported.contains(name.as_str()) && EXTERNAL.split(' ').all(|it| it != name));
+    mentioned.retain(|name| {
+        !exported.contains(name.as_str()) && EXTERNAL.split(' ').all(|it| it != name)
+    });
     assert!(mentioned.is_empty(), "`harness::api` lacks {mentioned:?}");
 }
