@@ -22,7 +22,7 @@ fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed={SHIM}");
     println!("cargo::rerun-if-changed={VOIDSTAR}");
     if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system != "linux") {
-        // The build script of `store` reports this.
+        // The build script of `vfs` reports this.
         return Ok(());
     }
     let folder = env::var_os("OUT_DIR").expect("cargo sets OUT_DIR for build scripts");

@@ -7,9 +7,6 @@
 //! A [`Subject`] is the program under test: [`Commands`], or a server of the harness. It runs in worker processes,
 //! each in its own sandbox, while the [`Search`] builds states and groups their failures. This crate is internal.
 
-// On other systems, the build script of `store` reports what to do.
-#![cfg(target_os = "linux")]
-
 mod cases;
 mod commands;
 mod known;

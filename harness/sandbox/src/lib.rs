@@ -3,9 +3,6 @@
 //! This crate holds the mechanisms behind schism's faults. It does not decide when a fault happens, or what its
 //! result means. It is internal: use it through the crate `harness`.
 
-// On other systems, the build script of `store` reports what to do.
-#![cfg(target_os = "linux")]
-
 pub mod antithesis;
 pub mod clock;
 pub mod disk;
