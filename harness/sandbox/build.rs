@@ -43,6 +43,10 @@ fn compile(source: &str, library: &Path, options: &[&str]) -> Result<(), String>
     let tool = cc::Build::new().try_get_compiler().map_err(|error| error.to_string())?;
     let (compiler, mut command) = (tool.path().display(), tool.to_command());
     command.args(["-shared", "-fPIC", "-O2", "-Wall", "-o"]).arg(library).arg(source).args(options);
+    if env::var("CARGO_CFG_TARGET_ARCH").is_ok_and(|it| it == "aarch64") {
+        // The atomics of libgcc call `__getauxval`, which musl does not export.
+        command.arg("-mno-outline-atomics");
+    }
     let output =
         command.output().map_err(|error| format!("failed to start {compiler}: {error}"))?;
     let said = String::from_utf8_lossy(&output.stderr);
