@@ -4,7 +4,7 @@
 use std::fs;
 
 use crate::require;
-use crate::workspace::{Workspace, project};
+use crate::workspace::{Workspace, expect, project};
 
 /// A client that answers reads with text.
 const TEXT_FOR_NUMBERS: &str = r#"[python3, -c, 'import json, sys; [print(json.dumps(
@@ -193,6 +193,23 @@ fn a_server_is_no_root_and_its_children_die_with_it() {
         own_server(|_| alone(&start, "  - kill: { every: 800ms, lasting: 200ms }\n"));
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("no unplanned crashes"), "{said}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_under_sudo_can_use_the_private_home_but_not_that_of_another_user() {
+    require::root();
+    require::target(&["python3"]);
+    let home = Workspace::empty();
+    let prepare = "cp \"$0\"/*.py .; mkdir other; chown -R 1000:1000 .; chown 1001:1001 other; chmod -R go= .";
+    expect(home.program("sh").args(["-ec", prepare]).arg(project("ci/examples/own-server")), 0);
+    let script = "test $(id -u) != 0 && find server.py -readable | grep . && touch new && ! ls other && \
+                  ! ls /dev/shm/.machine && exec python3 server.py $0 --fixed";
+    let start = serde_json::to_string(&["sh", "-c", script, "{{ip}}:{{port}}"]).expect("words");
+    let suite = alone(&start, "  - pause: { every: 800ms, lasting: 200ms }\n");
+    let mut suite: serde_json::Value = serde_yaml::from_str(&suite).unwrap();
+    suite["cluster"]["target"]["private-tmp"] = true.into();
+    home.run_suite(&suite.to_string(), "--seed 1", 0);
 }
 
 #[test]

@@ -32,6 +32,7 @@ use nix::unistd::pipe2;
 use super::identity::Identity;
 use super::namespaces::OWN_PROCESS;
 use super::new_root::{Entry, NewRoot, protect_sysctls};
+use super::users::private_owners::PrivateOwners;
 use super::{assert_single_threaded, exec, private_tmp, users, warden};
 
 /// Name of the hidden command.
@@ -83,6 +84,8 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
         command.stdin(Stdio::null());
     }
     let user_namespace = image.as_ref().map_or(Ok(None), NewRoot::prepare_users)?;
+    let paths = words.iter().map(Path::new).filter(|it| it.is_absolute());
+    let owners = image.is_none().then(|| PrivateOwners::of(paths.chain([home, Path::new(".")])));
     if has_own_network {
         // Fails where `/proc/sys` cannot be written. Then low ports are root's, as everywhere.
         let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
@@ -118,9 +121,9 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
             let _ = published.as_ref().map(File::lock);
         },
     )?;
-    if image.is_none() {
+    if let Some(owners) = owners {
         let named = name_user(home).context("failed to add an entry for its user");
-        warn_if_root(named.and_then(|()| Identity::ORDINARY.assume(OWN_PROCESS.as_ref())));
+        warn_if_root(named.and_then(|()| owners.assume(Identity::ORDINARY)));
     }
     let failed = command.exec();
     ensure!(

@@ -3,7 +3,7 @@
 //! In such a container that Docker would start as root, changes of owner and of supplementary groups succeed without
 //! any effect.
 
-#![expect(unsafe_code, reason = "nix does not wrap capset")]
+#![expect(unsafe_code, reason = "nix wraps neither capset nor these options of prctl")]
 
 use std::path::Path;
 
@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 use super::{namespaces, seccomp};
 
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
+const CAP_DAC_OVERRIDE: libc::c_ulong = 1;
+const SECBIT_NO_SETUID_FIXUP: libc::c_ulong = 1 << 2;
 const IGNORED_CALLS: &[libc::c_long] = &[
     #[cfg(target_arch = "x86_64")]
     libc::SYS_chown,
@@ -50,13 +52,27 @@ impl Identity {
             seccomp::install(IGNORED_CALLS, libc::SECCOMP_RET_ERRNO, 0)
                 .context("failed to install a seccomp filter")?;
         }
-        Ok(drop_capabilities()?)
+        // The server cannot open `/proc/1/fd/1` while init has more capabilities. Root regains them in `exec`.
+        Ok(set_capabilities(0)?)
     }
 }
 
-/// Lets the server open `/proc/1/fd/1`, which it cannot while init has more capabilities. Root regains them in `exec`.
-fn drop_capabilities() -> nix::Result<()> {
-    let (mut header, sets) = ([CAPABILITY_VERSION_3, 0], [0_u32; 6]);
+/// Drops all capabilities but `CAP_DAC_OVERRIDE`, which the programs that this process starts inherit.
+pub(super) fn keep_file_access() -> nix::Result<()> {
+    let prctl = |option: libc::c_int, [first, second]: [libc::c_ulong; 2]| {
+        // SAFETY: the options below take no pointers.
+        Errno::result(unsafe { libc::prctl(option, first, second, 0_usize, 0_usize) }).map(drop)
+    };
+    // Otherwise access(2) ignores the capabilities of any user but root.
+    prctl(libc::PR_SET_SECUREBITS, [SECBIT_NO_SETUID_FIXUP, 0])?;
+    set_capabilities(1 << CAP_DAC_OVERRIDE)?;
+    prctl(libc::PR_CAP_AMBIENT, [libc::PR_CAP_AMBIENT_RAISE as libc::c_ulong, CAP_DAC_OVERRIDE])
+}
+
+/// Sets the effective, permitted and inheritable capabilities.
+fn set_capabilities(mask: u32) -> nix::Result<()> {
+    let mut header = [CAPABILITY_VERSION_3, 0];
+    let sets = [mask, mask, mask, 0, 0, 0];
     // SAFETY: both arrays have the layout that capset(2) gives for this version.
     Errno::result(unsafe { libc::syscall(libc::SYS_capset, &raw mut header, &raw const sets) })
         .map(drop)

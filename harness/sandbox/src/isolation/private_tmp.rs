@@ -4,7 +4,7 @@
 //! elsewhere, read-only, and the node gets a symbolic link to each of its entries. A server that empties its `/tmp`
 //! removes only the links.
 
-use std::os::unix::fs::{DirBuilderExt, FileTypeExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, FileTypeExt, chown, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -12,6 +12,7 @@ use nix::mount::{MsFlags, mount};
 use nix::sys::statvfs::{FsFlags, statvfs};
 
 use super::new_root::bind;
+use super::users::id_maps::NOBODY;
 
 /// The environment variable that asks a container for a private `/tmp`.
 pub const VARIABLE: &str = "SCHISM_PRIVATE_TMP";
@@ -26,6 +27,8 @@ pub(super) fn enter(home: &Path) -> io::Result<()> {
     fs::create_dir_all(&own)?;
     fs::DirBuilder::new().recursive(true).mode(0o300).create(UNLISTED)?;
     fs::create_dir_all(SHARED)?;
+    // A server may have a capability (see `private_owners`), but never over this group. With a single id it has none.
+    let _ = chown(UNLISTED, None, Some(NOBODY));
     let (tmp, shared) = (fs::canonicalize("/tmp")?, Path::new(SHARED));
     bind(&tmp, shared)?;
     for writable in [fs::canonicalize(".")?, home.canonicalize()?] {

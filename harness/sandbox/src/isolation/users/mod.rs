@@ -7,6 +7,7 @@ pub(crate) mod accounts;
 pub(crate) mod emulation;
 pub(crate) mod id_maps;
 mod injection;
+pub(super) mod private_owners;
 pub(crate) mod real;
 pub(super) mod release;
 

@@ -32,15 +32,23 @@ pub(crate) fn is_available(user: &User) -> bool {
 /// Creates a user namespace, and mounts it at `path`.
 pub(crate) fn create_namespace(path: &Path) -> Result<()> {
     File::create(path)?;
+    with_namespace(identity_map, |namespace| Ok(bind(namespace, path)?))
+}
+
+/// Creates a user namespace, and calls `keep` with its file. `map` returns the map for `uid` or `gid`.
+pub(super) fn with_namespace<T>(
+    map: impl Fn(&str) -> String,
+    keep: impl FnOnce(&Path) -> io::Result<T>,
+) -> Result<T> {
     let child = fork_for_system_calls(&|| {
         unshare(CloneFlags::CLONE_NEWUSER).and_then(|()| raise(Signal::SIGSTOP)).is_ok()
     })?;
     let status = waitpid(child, Some(WaitPidFlag::WUNTRACED))?;
     ensure!(matches!(status, WaitStatus::Stopped(..)), "this machine refuses user namespaces");
     let result = directory_of(child).and_then(|process| {
-        fs::write(process.join("uid_map"), identity_map("uid"))?;
-        fs::write(process.join("gid_map"), identity_map("gid"))?;
-        Ok(bind(&process.join("ns/user"), path)?)
+        fs::write(process.join("uid_map"), map("uid"))?;
+        fs::write(process.join("gid_map"), map("gid"))?;
+        keep(&process.join("ns/user"))
     });
     kill(child, Signal::SIGKILL)?;
     waitpid(child, None)?;
