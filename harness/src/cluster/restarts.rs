@@ -27,6 +27,8 @@ pub(crate) struct Shutdown {
     pub(crate) exit: ExitEvidence,
     /// The timeout, if the node exceeded it and was killed.
     pub(crate) killed_after: Option<Duration>,
+    /// The target's `stop-exit-code`.
+    pub(crate) usual_code: Option<i32>,
 }
 
 impl Cluster {
@@ -73,12 +75,13 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
         let Some(PendingRestart { fault, began, .. }) = node.restart else { return Ok(()) };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
+        let usual_code = node.launch.stop_exit_code.map(i32::from);
         let shutdown = loop {
             if let Some(exit) = node.runner.ask(Request::PollShutdown)? {
-                break Shutdown { exit, killed_after: None };
+                break Shutdown { exit, killed_after: None, usual_code };
             } else if began.elapsed() >= timeout {
                 let Ended { was_running, exit } = node.runner.order(ProcessOrder::Kill).await?;
-                break Shutdown { exit, killed_after: was_running.then_some(timeout) };
+                break Shutdown { exit, killed_after: was_running.then_some(timeout), usual_code };
             } else if began.elapsed() >= wait {
                 return Ok(());
             }

@@ -182,7 +182,11 @@ impl RollingRestart {
         self.stopping = None;
         self.exits.insert(node.clone(), shutdown.exit.to_string());
         cx.evidence.note_each("exit", &self.exits);
-        if shutdown.exit.code.is_some_and(|code| (1..128).contains(&code)) {
+        if shutdown
+            .exit
+            .code
+            .is_some_and(|code| (1..128).contains(&code) && Some(code) != shutdown.usual_code)
+        {
             cx.evidence
                 .note_unchecked(&format!("whether {node} shut down cleanly: it {}", shutdown.exit));
         }
@@ -201,7 +205,7 @@ impl RollingRestart {
 }
 
 /// Returns why a shutdown was not clean. Exit codes say little: many servers exit with 1 or 143 after SIGTERM.
-fn failure(&Shutdown { exit, killed_after }: &Shutdown) -> Option<String> {
+fn failure(&Shutdown { exit, killed_after, .. }: &Shutdown) -> Option<String> {
     if let Some(timeout) = killed_after {
         return Some(format!(
             "did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"

@@ -108,6 +108,9 @@ pub struct Description {
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub stop_timeout: Option<Duration>,
+    /// An exit code besides 0 with which the server ends a clean shutdown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop_exit_code: Option<u8>,
     /// Files that are written to the node's directory before its first start, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
@@ -271,6 +274,7 @@ impl Description {
             version,
             stop_signal: own.stop_signal.or(base.stop_signal),
             stop_timeout: own.stop_timeout.or(base.stop_timeout),
+            stop_exit_code: own.stop_exit_code.or(base.stop_exit_code),
             files: base.files.into_iter().chain(own.files).collect(),
             environment: base.environment.into_iter().chain(own.environment).collect(),
             port: own.port.or(base.port),

@@ -123,6 +123,8 @@ pub struct Launch {
     pub stop_signal: Option<StopSignal>,
     /// How long `restart` waits for a clean shutdown. `None`: 30 seconds.
     pub stop_timeout: Option<Duration>,
+    /// An exit code besides 0 with which the server ends a clean shutdown.
+    pub stop_exit_code: Option<u8>,
     /// Whether the node has a `/tmp` of its own.
     pub private_tmp: bool,
     /// Regular expressions. A matching line in the node's output makes the run invalid.
@@ -176,6 +178,7 @@ impl Launch {
             metrics: None,
             stop_signal: None,
             stop_timeout: None,
+            stop_exit_code: None,
             private_tmp: false,
             fail_on_log: Vec::new(),
             depends_on: None,

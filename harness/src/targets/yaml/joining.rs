@@ -24,6 +24,7 @@ impl Description {
             ("volume", self.volume.is_some()),
             ("stop-signal", self.stop_signal.is_some()),
             ("stop-timeout", self.stop_timeout.is_some()),
+            ("stop-exit-code", self.stop_exit_code.is_some()),
             ("port", port.is_some()),
             ("ready", ready.is_some()),
             ("leader", leader.is_some()),

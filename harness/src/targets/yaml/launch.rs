@@ -87,6 +87,7 @@ impl Templates {
             version: self.command("version", &target.version)?,
             stop_signal: target.stop_signal,
             stop_timeout: target.stop_timeout,
+            stop_exit_code: target.stop_exit_code,
             private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),
             fail_on_log: target.fail_on_log.clone(),
             restart,

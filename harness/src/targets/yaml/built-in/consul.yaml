@@ -34,6 +34,8 @@ ready: { http: "http://{{ip}}:{{port}}/v1/catalog/nodes" }
 leader: { command: [bash, "{{home}}/leader.sh"] }
 stop-signal: SIGTERM
 stop-timeout: 1m
+# An agent exits with 0 only if it has left the cluster.
+stop-exit-code: 1
 client: { command: [python3, "{{clients}}/consul_client.py"] }
 operations:
   register: [read, write, cas, delete, read-replica]

@@ -57,3 +57,18 @@ fn a_stop_signal_must_be_one_that_a_server_can_handle() {
         assert_refused(&suite, "is not a signal that a server can handle");
     }
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn only_the_usual_exit_code_counts_as_a_clean_shutdown() {
+    let program = "-c \"import os, runpy, signal
+signal.signal(signal.SIGTERM, lambda *_: os._exit(3))
+runpy.run_path('server.py')\"";
+    for (usual_code, is_doubted) in [(3, false), (1, true)] {
+        let mut suite = suite(1, "", RESTART);
+        suite["cluster"]["target"]["start"] = shell(&SERVE.replace("server.py", program));
+        suite["cluster"]["target"]["stop-exit-code"] = json!(usual_code);
+        let history = history(&run(&suite, 0));
+        assert_eq!(history.contains("whether n1 shut down cleanly"), is_doubted, "{history}");
+    }
+}
