@@ -19,11 +19,13 @@
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use anyhow::Context;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
+use nix::mount::{MsFlags, mount};
 use nix::sys::signal::raise;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::{getpid, pipe2};
@@ -79,7 +81,7 @@ pub fn probe() -> Vec<Probe> {
         }),
         Err(bug) => vec![failed(0, &bug, "please report it".into())],
     };
-    conclude(found, [try_loopback(), try_fuse()], privilege)
+    conclude(found, [try_loopback(), try_fuse(privilege)], privilege)
 }
 
 /// Returns why runs cannot use namespaces on this machine, worded to begin with "failed to", or
@@ -151,9 +153,13 @@ fn try_loopback() -> Probe {
 }
 
 /// Tries whether the disk of a server can be a file system of the harness.
-fn try_fuse() -> Probe {
+fn try_fuse(privilege: Privilege) -> Probe {
     let outcome = match File::options().read(true).write(true).open(FUSE) {
-        Ok(_) => Outcome::Ok("works".into()),
+        Ok(_) if can_mount_fuse(privilege) => Outcome::Ok("works".into()),
+        Ok(_) => Outcome::Failed {
+            why: "failed to mount it, so power-loss and disk faults work only with the bundled store".into(),
+            remedy: remedy(&Host::of_this_machine(), Step::Mount, Errno::EPERM),
+        },
         Err(error) => Outcome::Failed {
             why: format!("{error}; without it, power-loss and disk faults work only with the bundled store"),
             remedy: "load it with `sudo modprobe fuse`, let users open it with `sudo chmod 666 /dev/fuse`, or \
@@ -162,6 +168,18 @@ fn try_fuse() -> Probe {
         },
     };
     Probe { name: FUSE.into(), outcome }
+}
+
+fn can_mount_fuse(privilege: Privilege) -> bool {
+    let attempt = || -> anyhow::Result<()> {
+        unshare_run(privilege)?;
+        // The device must be opened in the user namespace of the mount.
+        let device = File::options().read(true).write(true).open(FUSE)?;
+        let options = format!("fd={},rootmode=40000,user_id=0,group_id=0", device.as_raw_fd());
+        Ok(mount(Some("schism"), "/dev", Some("fuse"), MsFlags::empty(), Some(options.as_str()))?)
+    };
+    let child = || std::process::exit(i32::from(attempt().is_err()));
+    assert_single_threaded().is_ok() && matches!(in_child(child), Ok(WaitStatus::Exited(_, 0)))
 }
 
 fn try_all(privilege: Privilege) -> io::Result<Vec<Probe>> {

@@ -1,13 +1,17 @@
 //! `schism doctor`: checks what this machine allows, and prints remedies for what fails.
 
-use sandbox::doctor::{Outcome, is_healthy, probe};
+use std::os::fd::AsRawFd;
+
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
+use sandbox::doctor::{Outcome, Probe, is_healthy, probe};
 
 use super::{Failure, HARNESS_FAILED, say};
 
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {
     let probes = probe();
-    let optional = vm::Tools::probe();
+    let mut optional = vec![try_reset()];
+    optional.extend(vm::Tools::probe());
     let (parts, conclusion) = probes.split_at(probes.len() - 1);
     for probe in &[parts, &optional, conclusion].concat() {
         match &probe.outcome {
@@ -20,4 +24,19 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
         }
     }
     Ok(if is_healthy(&probes) { 0 } else { HARNESS_FAILED })
+}
+
+/// Tries the system call with which the fault `reset` reaches the sockets of a server.
+fn try_reset() -> Probe {
+    let duplicate = pidfd_open(getpid(), PidfdFlags::empty())
+        .and_then(|process| pidfd_getfd(&process, process.as_raw_fd(), PidfdGetfdFlags::empty()));
+    let outcome = match duplicate {
+        Ok(_) => Outcome::Ok("works".into()),
+        Err(error) => Outcome::Failed {
+            why: error.to_string(),
+            remedy: "use Linux 5.6 or later, and start a container with `--cap-add SYS_PTRACE`"
+                .into(),
+        },
+    };
+    Probe { name: "pidfd_getfd for reset".into(), outcome }
 }

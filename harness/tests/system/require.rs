@@ -25,8 +25,11 @@ pub(crate) fn programs(names: &[&str]) {
 
 /// Requires that runs can isolate their nodes in network namespaces.
 pub(crate) fn namespaces() {
-    let (_, report) = Workspace::empty().try_schism("doctor");
-    if report.contains("relays (loopback)") {
+    // Trying QEMU and a kernel would slow down every test.
+    let workspace = Workspace::empty();
+    let hidden = [("PATH", "/nowhere"), ("SCHISM_KERNEL", "/nowhere")];
+    let report = workspace.command("doctor").envs(hidden).output().unwrap().stdout;
+    if String::from_utf8_lossy(&report).contains("relays (loopback)") {
         skip("this machine refuses network namespaces; see `schism doctor`");
     }
 }
@@ -68,7 +71,9 @@ pub(crate) fn fuse() {
 /// Requires QEMU and a kernel for `--record`.
 pub(crate) fn virtual_machine() {
     let (_, report) = Workspace::empty().try_schism("doctor");
-    if let Some(line) = report.lines().find(|line| line.starts_with("missing")) {
+    if let Some(line) =
+        report.lines().find(|line| line.starts_with("missing") && line.contains("--record"))
+    {
         skip(line);
     }
 }

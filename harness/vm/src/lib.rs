@@ -22,6 +22,7 @@ pub mod guest;
 mod machine;
 mod options;
 mod outputs;
+mod packages;
 mod protocol;
 mod record;
 mod replay;

@@ -16,6 +16,7 @@ use crate::files::{self, Files};
 use crate::format::{self, Boot, Digests, Manifest, digest_file, hash_request};
 use crate::machine::{Kernel, Machine, Mode, Qemu, initramfs};
 use crate::outputs::Outputs;
+use crate::packages::Packages;
 use crate::protocol::{Attributes, Ending, Job, Reply, Request};
 use crate::{Console, RecordOptions};
 
@@ -40,13 +41,20 @@ pub struct Tools {
 impl Tools {
     /// Finds both. The error says what to install.
     pub fn find() -> Result<Tools> {
-        let qemu = Qemu::find().map_err(|error| anyhow::anyhow!("{error:#}; {}", Qemu::REMEDY))?;
+        let packages = Packages::of_this_machine();
+        let qemu =
+            Tools::find_qemu().map_err(|error| anyhow::anyhow!("{error:#}; {}", packages.qemu))?;
         let kernel =
-            Kernel::find().map_err(|error| anyhow::anyhow!("{error:#}; {}", Kernel::REMEDY))?;
+            Kernel::find().map_err(|error| anyhow::anyhow!("{error:#}; {}", packages.kernel))?;
         Ok(Tools { qemu, kernel })
     }
 
-    /// Returns the lines of `schism doctor`.
+    fn find_qemu() -> Result<Qemu> {
+        let qemu = Qemu::find()?;
+        initramfs::find_mke2fs().map(|_| qemu)
+    }
+
+    /// Returns the lines of `schism doctor`. Each says how far its tool was tried.
     pub fn probe() -> [Probe; 2] {
         let probe = |name: &str, result: Result<String>, remedy: &str| Probe {
             name: format!("{name} for --record"),
@@ -57,13 +65,19 @@ impl Tools {
                 }
             },
         };
+        let qemu = Tools::find_qemu().and_then(|it| it.try_start(None).map(|()| it));
+        let kernel = Kernel::find().and_then(|kernel| {
+            let modules = kernel.modules()?.len();
+            let tried = match &qemu {
+                Ok(qemu) => qemu.try_start(Some(&kernel.image)).map(|()| "loads into QEMU")?,
+                Err(_) => "is readable",
+            };
+            Ok(format!("{} {tried}; {modules} modules read; not booted", kernel.image.display()))
+        });
+        let packages = Packages::of_this_machine();
         [
-            probe("QEMU", Qemu::find().map(|it| it.version), Qemu::REMEDY),
-            probe(
-                "kernel",
-                Kernel::find().map(|it| it.image.display().to_string()),
-                Kernel::REMEDY,
-            ),
+            probe("QEMU", qemu.map(|it| format!("{} starts", it.version)), &packages.qemu),
+            probe("kernel", kernel, &packages.kernel),
         ]
     }
 

@@ -363,6 +363,7 @@ fn a_machine_without_namespaces_is_told_the_remedy() {
     assert!(text.contains("namespace") && text.contains("schism doctor"), "{text}");
     let text = without_namespaces(&workspace, "doctor", 0);
     assert_has(&text, "remedy: a limit of namespaces is reached");
+    assert_has(&text, "failed  /dev/fuse");
     let tier = text.lines().last().unwrap_or_default();
     assert!(
         tier.starts_with("ok      network mode") && tier.contains("relays (loopback)"),

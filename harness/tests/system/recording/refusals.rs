@@ -8,7 +8,8 @@ use nix::unistd::Pid;
 
 use super::Background;
 use crate::leftovers::{Machine, await_nothing_left, processes_of};
-use crate::workspace::{Workspace, assert_has, expect};
+use crate::require;
+use crate::workspace::{SCHISM, Workspace, assert_has, expect};
 
 /// Has a QEMU that runs `script`, and a recording of version 1 in which each file contains `abc`.
 fn prepare(script: &str) -> Workspace {
@@ -57,9 +58,7 @@ fn a_replay_names_what_differs_from_the_recording_and_starts_nothing() {
 #[test]
 fn missing_tools_are_named_with_their_packages() {
     let workspace = prepare("");
-    for (variable, package) in
-        [("PATH", "install qemu-system-x86"), ("SCHISM_KERNEL", "install linux-image")]
-    {
+    for (variable, package) in [("PATH", "e2fsprogs"), ("SCHISM_KERNEL", "a kernel package")] {
         for (line, code) in [("doctor", 0), ("run good.yaml --record --seeds 2", 255)] {
             assert_has(
                 &expect(command(&workspace, line).env(variable, "/nowhere"), code).both(),
@@ -68,6 +67,40 @@ fn missing_tools_are_named_with_their_packages() {
         }
     }
     assert!(!workspace.path("runs").exists());
+}
+
+#[test]
+fn the_doctor_starts_qemu_with_a_kernel_that_is_beside_its_modules() {
+    require::programs(&["/sbin/mke2fs"]);
+    for (script, line) in [
+        ("", "modules/2/vmlinuz loads into QEMU; 1 modules read"),
+        ("exit 1", "missing QEMU"),
+        ("case $* in *-kernel*) exit 1; esac", "missing kernel"),
+    ] {
+        let workspace = prepare(script);
+        workspace.write("modules/2/vmlinuz", "abc");
+        workspace.write("modules/2/kernel/fuse.ko", "abc");
+        let mut doctor = command(&workspace, "doctor");
+        assert_has(&expect(doctor.env("SCHISM_KERNEL", "modules/2/vmlinuz"), 0).out, line);
+    }
+}
+
+#[test]
+fn the_doctor_names_the_packages_of_this_distribution() {
+    require::user_namespaces();
+    let workspace = Workspace::empty();
+    let script = "mount --bind release /etc/os-release && PATH=/nowhere SCHISM_KERNEL=/nowhere exec \"$0\" doctor";
+    for (release, advice) in [
+        ("ID=debian", "apt install linux-image-amd64"),
+        ("ID_LIKE=debian\nID=ubuntu", "chmod a+r /boot/vmlinuz-*"),
+        ("ID=\"opensuse-leap\"\nID_LIKE=\"suse opensuse\"", "zypper install qemu-x86"),
+        ("ID=rocky\nID_LIKE='rhel centos fedora'", "remedy: install qemu-system-x86_64"),
+    ] {
+        workspace.write("release", release);
+        let mut doctor = workspace.program("unshare");
+        doctor.args(["--map-root-user", "--mount", "sh", "-c", script, SCHISM]);
+        assert_has(&expect(&mut doctor, 0).out, advice);
+    }
 }
 
 #[test]

@@ -27,11 +27,9 @@ pub(crate) fn select(program: &Path, kernel: &Kernel) -> Result<BTreeMap<String,
     Ok(files)
 }
 
-fn find_mke2fs() -> Result<PathBuf> {
+pub(crate) fn find_mke2fs() -> Result<PathBuf> {
     let path = find_program("mke2fs".as_ref()).unwrap_or_else(|| "/sbin/mke2fs".into());
-    path.canonicalize()
-        .ok()
-        .context("there is no mke2fs; install it with `sudo apt install e2fsprogs`")
+    path.canonicalize().ok().context("there is no mke2fs")
 }
 
 fn add_program(name: &str, program: &Path, files: &mut BTreeMap<String, String>) -> Result<()> {

@@ -33,18 +33,18 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    pub(crate) const REMEDY: &str = "install one with `sudo apt install linux-image-amd64`, or unpack a kernel package \
-        with `dpkg -x` and set SCHISM_KERNEL to its boot/vmlinuz-VERSION";
-
     pub(crate) fn find() -> Result<Kernel> {
         if let Some(image) = std::env::var_os(VARIABLE).filter(|it| !it.is_empty()) {
             return Kernel::open(image.as_ref()).context(VARIABLE);
         }
-        let mut result = Err(anyhow!("there is no kernel in /boot"));
-        for name in list("/boot".as_ref()).unwrap_or_default().keys().rev() {
-            if name.starts_with("vmlinuz-") && result.is_err() {
-                result = Kernel::open(&Path::new("/boot").join(name));
-            }
+        let names =
+            |directory: &str| list(directory.as_ref()).unwrap_or_default().into_keys().rev();
+        let in_boot =
+            names("/boot").filter(|it| it.starts_with("vmlinuz-")).map(|it| format!("/boot/{it}"));
+        let beside_modules = names("/lib/modules").map(|it| format!("/lib/modules/{it}/vmlinuz"));
+        let mut result = Err(anyhow!("there is no kernel in /boot or /lib/modules"));
+        for image in in_boot.chain(beside_modules).map(PathBuf::from).filter(|it| it.exists()) {
+            result = result.or_else(|_| Kernel::open(&image));
         }
         result
     }
@@ -53,10 +53,13 @@ impl Kernel {
         let readable = File::open(image).and_then(|_| image.canonicalize());
         let image =
             readable.with_context(|| format!("failed to read the kernel {}", image.display()))?;
+        if image.ends_with("vmlinuz") && image.with_file_name("kernel").is_dir() {
+            return Ok(Kernel { module_directory: image.with_file_name("kernel"), image });
+        }
         let name = image.file_name().unwrap_or_default().to_string_lossy();
-        let release = name
-            .strip_prefix("vmlinuz-")
-            .with_context(|| format!("{name} is not named vmlinuz-VERSION"))?;
+        let release = name.strip_prefix("vmlinuz-").with_context(|| {
+            format!("{name} is neither boot/vmlinuz-VERSION nor modules/VERSION/vmlinuz")
+        })?;
         let candidates = ["../lib", "../usr/lib"]
             .map(|it| image.with_file_name(it).join("modules").join(release));
         let module_directory = candidates.iter().find_map(|it| it.canonicalize().ok());
@@ -66,7 +69,7 @@ impl Kernel {
     }
 
     /// Returns the paths of the modules to load, each after its dependencies.
-    pub(super) fn modules(&self) -> Result<Vec<String>> {
+    pub(crate) fn modules(&self) -> Result<Vec<String>> {
         let (mut available, mut ordered) = (BTreeMap::new(), Vec::new());
         index(&self.module_directory, &mut available)?;
         for name in MODULES {

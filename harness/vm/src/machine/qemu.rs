@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use rustix::io::{FdFlags, fcntl_setfd};
 use sandbox::clock::find_program;
 
-use super::Mode;
+use super::{Mode, memory_file};
 use crate::format::{Boot, Digests, digest_file};
 use crate::protocol::{DOORBELL_PORT, MEMORY_BYTES, MEMORY_SLOT};
 use crate::{gdb, guest};
@@ -51,17 +51,27 @@ pub(super) struct Devices<'a> {
 }
 
 impl Qemu {
-    pub(crate) const REMEDY: &str =
-        "install QEMU with `sudo apt install qemu-system-x86 e2fsprogs`";
-
     pub(crate) fn find() -> Result<Qemu> {
         ensure!(cfg!(target_arch = "x86_64"), "recording needs an x86-64 machine");
         let program = find_program(PROGRAM.as_ref())
             .with_context(|| format!("there is no {PROGRAM} on the PATH"))?;
-        let banner = query(&program, &["--version"])?;
+        let banner = query(Command::new(&program).arg("--version"))?;
         let version =
             banner.lines().next().unwrap_or_default().trim_start_matches("QEMU emulator version ");
         Ok(Qemu { version: version.to_owned(), program: std::path::absolute(program)? })
+    }
+
+    /// Loads the firmware and `kernel` into a machine with the CPU of a recording, and quits before it boots.
+    pub(crate) fn try_start(&self, kernel: Option<&Path>) -> Result<()> {
+        let options = format!(
+            "-accel tcg -cpu {CPU} -nodefaults -no-user-config -nic none -display none -S -monitor stdio"
+        );
+        let mut command = Command::new(&self.program);
+        command.current_dir("/").args(options.split(' ')).stdin(memory_file(b"quit\n")?);
+        if let Some(kernel) = kernel {
+            command.arg("-kernel").arg(kernel);
+        }
+        query(&mut command).map(drop)
     }
 
     /// Returns the digests of the emulator and its firmware.
@@ -69,7 +79,7 @@ impl Qemu {
         let mut digests = Digests::new();
         digests.insert(PROGRAM.to_owned(), digest_file(&self.program)?);
         // QEMU takes each file from the first directory that has it.
-        for directory in query(&self.program, &["-L", "help"])?.lines().rev() {
+        for directory in query(Command::new(&self.program).args(["-L", "help"]))?.lines().rev() {
             for name in FIRMWARE {
                 if let Ok(digest) = digest_file(&Path::new(directory).join(name)) {
                     digests.insert(name.to_owned(), digest);
@@ -127,8 +137,9 @@ fn inherit(file: &dyn AsFd) -> Result<i32> {
     Ok(file.as_fd().as_raw_fd())
 }
 
-fn query(program: &Path, arguments: &[&str]) -> Result<String> {
-    let output = Command::new(program).args(arguments).output();
+fn query(command: &mut Command) -> Result<String> {
+    let output = command.output();
+    let program = command.get_program();
     let output = output.with_context(|| format!("failed to start {}", program.display()))?;
     ensure!(
         output.status.success(),
