@@ -29,8 +29,8 @@ fn a_default_container_uses_relays() {
 
 #[test]
 #[ignore = "slow tier"]
-fn two_capabilities_allow_namespaces_and_external_targets() {
-    assert_valid("namespaces", &suite(ETCD, "kill"), "namespaces (root)");
+fn capabilities_allow_namespaces_external_targets_and_resets() {
+    assert_valid("namespaces", &suite(ETCD, "reset"), "namespaces (root)");
 }
 
 #[test]
