@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use ci::gate::STEPS;
-use ci::package::{PROFILE, package, static_package};
+use ci::package::{PROFILE, pack_wheel, package, static_package};
 
 const EXIT_USAGE: u8 = 254;
 
@@ -57,7 +57,7 @@ cargo ci mutants [WORD…]               removes conditions from the checkers, a
     --quick                            unoptimized, with sampled cases
     --test=FILTER                      runs these tests instead of the listed ones
 cargo ci semver [CRATE…] [BASELINE…]   compares the public Rust API with earlier releases
-cargo ci package [PROFILE] [--static]  builds an archive of the program; the default profile is {PROFILE}
+cargo ci package [PROFILE] [--static]  builds an archive and a wheel; the default profile is {PROFILE}
 
 Nightly stages:
 {}",
@@ -76,10 +76,14 @@ fn run_checks(root: &Path, names: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Builds a package and prints its path.
+/// Builds the packages. Standard output gets only the path of the archive.
 fn build_package(root: &Path, arguments: &[&str]) -> Result<()> {
     let build = if arguments.contains(&"--static") { static_package } else { package };
     let profile = arguments.iter().find(|word| **word != "--static").unwrap_or(&PROFILE);
     let archive = build(root, profile)?;
+    match pack_wheel(root, &archive)? {
+        Some(wheel) => eprintln!("ci: built {}", wheel.display()),
+        None => eprintln!("ci: built no wheel, because python3 is not installed"),
+    }
     Ok(writeln!(std::io::stdout(), "{}", archive.display())?)
 }

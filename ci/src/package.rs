@@ -1,6 +1,7 @@
-//! `cargo ci package`: builds an archive for users who do not want to compile.
+//! `cargo ci package`: builds an archive and a wheel for users who do not want to compile.
 //!
 //! ```text
+//! target/package/schism_harness-VERSION-py3-none-PLATFORM.whl
 //! target/package/schism-VERSION-TARGET.tar.gz.sha256
 //! target/package/schism-VERSION-TARGET.tar.gz
 //!   schism-VERSION-TARGET/
@@ -11,7 +12,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
 
@@ -79,6 +80,17 @@ pub fn pack(root: &Path, binary: &Path, packages: &Path) -> Result<PathBuf> {
     fs::write(archive.with_added_extension("sha256"), checksum + "\n")
         .context("failed to write the checksum")?;
     Ok(archive)
+}
+
+/// Makes a wheel of the program that [`pack`] has put into `archive`. *Returns* its path, or `None` without Python.
+pub fn pack_wheel(root: &Path, archive: &Path) -> Result<Option<PathBuf>> {
+    if output(Command::new("python3").arg("--version")).is_err() {
+        return Ok(None);
+    }
+    let folder = archive.with_extension("").with_extension("");
+    let mut build = Command::new("python3");
+    build.arg(root.join("ci/wheel/build.py")).arg(folder.join("schism")).args(archive.parent());
+    Ok(Some(output(build.stderr(Stdio::inherit()))?.into()))
 }
 
 /// Returns the platform for which binaries are built, such as `x86_64-unknown-linux-gnu`.
