@@ -96,13 +96,20 @@ impl Shell {
             Instant::now(),
             pidfd_open(rustix::process::Pid::from_child(child), PidfdFlags::empty())?,
         );
-        while child.try_wait()?.is_none() && start.elapsed() < self.timeout {
+        // `try_wait` would also report a ptrace stop, which the disk uses to hold an fsync.
+        loop {
+            let is_late = start.elapsed() >= self.timeout;
             let mut sources = [exit.as_fd(), self.terminal.reader.as_fd()]
                 .map(|it| PollFd::new(it, PollFlags::POLLIN));
             let _ = poll(&mut sources, 50_u8);
             drop(self.terminal.output());
+            if sources[0].any() == Some(true) {
+                return child.wait().map(Some);
+            }
+            if is_late {
+                return Ok(None);
+            }
         }
-        child.try_wait()
     }
 
     /// Returns the last messages of the last command.

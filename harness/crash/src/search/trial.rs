@@ -23,7 +23,7 @@ use crate::{Check, Outcome, SubjectSpec};
 
 /// After this many interrupted recordings in a row, file calls are no longer intercepted.
 const INTERRUPTED_RECORDINGS_MAX: usize = 3;
-const NOT_INTERCEPTED: &str = "writes during an fsync, the range of msync, early writeback of mapped pages and \
+const NOT_INTERCEPTED: &str = "some writes during an fsync, early writeback of mapped pages and \
     files outside the data directory, because the program's signals interrupt intercepted calls";
 
 static RUNNING_CHECKS: RwLock<()> = RwLock::new(());

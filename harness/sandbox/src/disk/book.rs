@@ -16,8 +16,12 @@
 //! Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
+
+/// When this many synced changes of a file are kept for the sake of older ones, those are written back too.
+const SYNCED_CHANGES_MAX: usize = 1024;
 
 /// Identifies a file by its inode number.
 pub(super) type FileId = u64;
@@ -182,14 +186,60 @@ impl UnsyncedChanges {
     }
 
     fn settle(&mut self, file: FileId, below: u64, fate: Fate) {
+        self.settle_where(file, fate, &|change| change.number < below);
+    }
+
+    /// Records a sync of the bytes in `range`, which also covers all changes of the length.
+    pub(super) fn settle_range(
+        &mut self,
+        file: FileId,
+        below: u64,
+        range: &Range<u64>,
+        fate: Fate,
+    ) {
         let Some(changes) = self.files.get_mut(&file) else { return };
-        let settled = changes.iter_mut().take_while(|change| change.number < below);
-        settled.filter(|it| it.fate == Fate::Pending).for_each(|change| change.fate = fate);
+        let synced = changes.iter().filter(|it| it.fate == Fate::Durable).count();
+        if fate == Fate::Durable && synced >= SYNCED_CHANGES_MAX {
+            return self.settle(file, below, fate);
+        }
+        for edge in [range.start, range.end] {
+            for mut change in std::mem::take(changes) {
+                let tail = change.undo.split_off(edge).map(|undo| FileChange { undo, ..change });
+                changes.push(change);
+                changes.extend(tail);
+            }
+        }
+        self.settle_where(file, fate, &|change| {
+            let is_outside =
+                matches!(change.undo.what, What::Write { offset, .. } if !range.contains(&offset));
+            change.number < below && !is_outside
+        });
+    }
+
+    fn settle_where(&mut self, file: FileId, fate: Fate, is_covered: &dyn Fn(&FileChange) -> bool) {
+        let Some(changes) = self.files.get_mut(&file) else { return };
+        for change in changes.iter_mut().filter(|it| it.fate == Fate::Pending && is_covered(it)) {
+            change.fate = fate;
+        }
         let durable = changes.iter().take_while(|change| change.fate == Fate::Durable).count();
         changes.drain(..durable);
         if changes.is_empty() {
             self.files.remove(&file);
         }
+    }
+}
+
+impl Undo {
+    /// Ends a write that crosses the offset `edge` there, and returns its rest.
+    fn split_off(&mut self, edge: u64) -> Option<Undo> {
+        let What::Write { offset, bytes } = self.what else { return None };
+        let head = edge.checked_sub(offset).filter(|it| (1..bytes).contains(it))?;
+        self.what = What::Write { offset, bytes: head };
+        Some(Undo {
+            what: What::Write { offset: edge, bytes: bytes - head },
+            length: self.length.max(edge),
+            old: self.old.split_off(self.old.len().min(head as usize)),
+        })
     }
 }
 

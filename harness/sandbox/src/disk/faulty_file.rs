@@ -135,6 +135,21 @@ impl<L: Changes> FaultyFile<L> {
         written
     }
 
+    /// Syncs the file, and lets `settle` record the fate of the changes below a number.
+    pub(super) fn sync_with(&self, settle: &dyn Fn(u64, Fate) -> io::Result<()>) -> io::Result<()> {
+        let below = {
+            let _no_write_is_half_done = self.extent();
+            self.shared.ledger.next()
+        };
+        let struck = self.shared.faults.strike(Operation::Sync);
+        let synced = struck.and_then(|()| self.file.sync());
+        self.shared.faults.power.require()?;
+        let fate = if synced.is_ok() { Fate::Durable } else { Fate::Lost };
+        settle(below, fate)?;
+        synced?;
+        self.shared.faults.reach(Step::Synced, &self.path)
+    }
+
     pub(super) fn resize(
         &self,
         length: u64,
@@ -193,16 +208,6 @@ impl<L: Changes> VfsFile for FaultyFile<L> {
     }
 
     fn sync(&self) -> io::Result<()> {
-        let below = {
-            let _no_write_is_half_done = self.extent();
-            self.shared.ledger.next()
-        };
-        let struck = self.shared.faults.strike(Operation::Sync);
-        let synced = struck.and_then(|()| self.file.sync());
-        self.shared.faults.power.require()?;
-        let fate = if synced.is_ok() { Fate::Durable } else { Fate::Lost };
-        self.shared.ledger.settle(self.id, below, fate)?;
-        synced?;
-        self.shared.faults.reach(Step::Synced, &self.path)
+        self.sync_with(&|below, fate| self.shared.ledger.settle(self.id, below, fate))
     }
 }

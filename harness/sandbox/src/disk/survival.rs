@@ -173,6 +173,11 @@ impl Unsynced<'_> {
                         lengths.clear();
                     }
                 }
+                // The sync of a range can cover a write into the gap before an unsynced append.
+                What::Write { offset, bytes } if change.fate == Fate::Durable => {
+                    lengths.retain(|(_, it)| *it >= after.min(offset + bytes));
+                    continue;
+                }
                 What::Write { .. } => continue,
             }
             lengths.push((index + 1, length));

@@ -23,7 +23,7 @@
 //! Servers other than the bundled store get a sandbox of their own below that, see `container.rs`.
 //!
 //! All `unsafe` code of this crate is in this module (forks in `warden`, the environment in
-//! `mark_run`, the steps between fork and exec in [`fork_setup`], `seccomp`, `sync_calls`, `users` and `identity`), in the disk's `time_slice`, and in the packet sockets of
+//! `mark_run`, the steps between fork and exec in [`fork_setup`], `seccomp`, `sync_calls`, `users` and `identity`), in the disk's `system_calls`, and in the packet sockets of
 //! [`fabric`](crate::network::fabric).
 //!
 //! Source: namespaces(7), `pid_namespaces(7)`, `user_namespaces(7)`, prctl(2).

@@ -14,6 +14,7 @@ use rustix::process::{Pid, PidfdFlags, pidfd_open};
 /// Needs Linux 6.9.
 const PIDFD_THREAD: PidfdFlags = PidfdFlags::from_bits_retain(libc::O_EXCL as u32);
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Thread {
     /// Its directory in `/proc`.
     pub(crate) directory: PathBuf,
@@ -24,9 +25,26 @@ pub(crate) struct Thread {
 pub(crate) struct Registers {
     /// -1 outside of a system call.
     pub(crate) system_call: libc::c_long,
+    /// The first two arguments of that call.
+    pub(crate) arguments: [u64; 2],
     stack_pointer: u64,
     /// 0 for a thread that runs only in the kernel.
     pub(crate) program_counter: u64,
+}
+
+impl Registers {
+    /// Parses `/proc/PID/syscall`. Returns `None` if the thread is running.
+    fn parse(line: &str) -> Option<Registers> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [number, arguments @ .., stack, counter] = &words[..] else { return None };
+        let argument = |index: usize| arguments.get(index).and_then(|it| parse_hex(it));
+        Some(Registers {
+            system_call: number.parse().ok()?,
+            arguments: [0, 1].map(|index| argument(index).unwrap_or(0)),
+            stack_pointer: parse_hex(stack)?,
+            program_counter: parse_hex(counter)?,
+        })
+    }
 }
 
 impl Thread {
@@ -70,16 +88,15 @@ impl Thread {
         runs() || waits_for_fuse() || runs()
     }
 
+    pub(crate) fn registers_if_blocked(&self) -> Option<Registers> {
+        Registers::parse(&self.read("syscall")?)
+    }
+
     /// Waits until the thread blocks, which it may do only after its request has reached us.
     pub(crate) fn registers(&self) -> Option<Registers> {
         for attempt in 0..200 {
-            let line = self.read("syscall")?;
-            if let [number, .., stack, counter] = line.split_whitespace().collect::<Vec<_>>()[..] {
-                return Some(Registers {
-                    system_call: number.parse().ok()?,
-                    stack_pointer: parse_hex(stack)?,
-                    program_counter: parse_hex(counter)?,
-                });
+            if let Some(registers) = Registers::parse(&self.read("syscall")?) {
+                return Some(registers);
             }
             std::thread::sleep(Duration::from_micros(50 * attempt));
         }

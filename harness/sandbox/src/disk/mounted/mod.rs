@@ -56,7 +56,7 @@ const UNSEEN_SYNCS: &str = "sync(2) and syncfs(2) cannot be observed, because th
 pub struct MountedDisk {
     data: PathBuf,
     tree: Arc<Tree>,
-    calls: Option<Arc<SystemCalls>>,
+    calls: Arc<SystemCalls>,
     /// Counts its file operations.
     pub observer: Arc<Observer>,
     /// Must start the programs that use the disk, so that it sees their calls of sync(2) and syncfs(2).
@@ -89,21 +89,20 @@ impl MountedDisk {
             MountOption::NoSuid,
         ];
         let observer = Arc::default();
-        let calls =
-            tree.observes_system_calls().then(|| Arc::new(SystemCalls::new(Arc::clone(&tree))));
+        let calls = Arc::new(SystemCalls::new(Arc::clone(&tree)));
         let service = Service::new(
             Arc::clone(&tree),
             Arc::clone(&observer),
-            calls.clone(),
+            Arc::clone(&calls),
             &data.with_extension("contents"),
         );
         let spawner = Spawner::start()?;
-        let is_observed = calls.is_some();
+        let is_observed = tree.observes_system_calls();
         let _slice = is_observed.then(ShortSlice::request);
         let session = fuser::spawn_mount(service, data, &config)?;
-        let file_calls = calls.as_ref().and_then(|it| it.attach(data).ok());
+        let file_calls = calls.attach(data).ok();
         let rules = [&GLOBAL_SYNCS[..], file_calls.as_deref().unwrap_or_default()].concat();
-        let handler = call_handler(Arc::clone(&tree), calls.clone(), session.notifier());
+        let handler = call_handler(Arc::clone(&tree), Arc::clone(&calls), session.notifier());
         let intercept = move || {
             let _slice = is_observed.then(ShortSlice::request);
             emulation::intercept(&rules, handler).map(|()| sync_calls::probe())
@@ -133,7 +132,7 @@ impl MountedDisk {
     /// *Errors*: `FileTooLarge` if the recording has exceeded its limit.
     pub fn mark(&self) -> io::Result<usize> {
         self.drop_pages();
-        if self.calls.is_some() {
+        if self.tree.observes_system_calls() {
             self.spawner.run(|| {
                 sync_calls::probe();
                 Ok(())
@@ -160,7 +159,7 @@ impl MountedDisk {
     /// Returns the existing regular files outside the disk that programs have opened for writing.
     /// *Requires* [`watches_outside`](super::recording::RecorderOptions::watches_outside).
     pub fn written_outside(&self) -> Vec<PathBuf> {
-        let opened = self.calls.iter().flat_map(|it| it.opened_outside());
+        let opened = self.calls.opened_outside().into_iter();
         opened
             .filter_map(|it| it.canonicalize().ok())
             .filter(|it| !it.starts_with(&self.data) && it.is_file())
@@ -223,9 +222,7 @@ impl MountedDisk {
     /// cluster have ended, because each keeps the disks of the others mounted, too.
     pub fn unmount(&mut self) -> io::Result<()> {
         let Some(session) = self.session.take() else { return Ok(()) };
-        if let Some(calls) = &self.calls {
-            calls.detach();
-        }
+        self.calls.detach();
         session.umount_and_join()?;
         self.tree.give_back(&self.data)
     }
@@ -233,7 +230,7 @@ impl MountedDisk {
 
 fn call_handler(
     tree: Arc<Tree>,
-    calls: Option<Arc<SystemCalls>>,
+    calls: Arc<SystemCalls>,
     notifier: Notifier,
 ) -> sync_calls::Handler {
     let sync_all = move || {
@@ -241,14 +238,7 @@ fn call_handler(
         // It fails only during a power loss, which also kills the caller.
         let _ = tree.settle();
     };
-    Arc::new(move |mut call: BlockedCall| {
-        if let Some(calls) = &calls {
-            calls.handle(&mut call, &sync_all);
-        } else {
-            sync_all();
-            call.result = Some(0);
-        }
-    })
+    Arc::new(move |mut call: BlockedCall| calls.handle(&mut call, &sync_all))
 }
 
 /// Makes the kernel write back and drop its cached pages.

@@ -22,7 +22,7 @@ use crate::disk::FileOperation::{self, Create, Fsync};
 pub(super) struct Service {
     tree: Arc<Tree>,
     observer: Arc<Observer>,
-    calls: Option<Arc<SystemCalls>>,
+    calls: Arc<SystemCalls>,
     /// A directory on the disk that has the contents.
     below: PathBuf,
     files: Handles<Open>,
@@ -34,7 +34,7 @@ impl Service {
     pub(super) fn new(
         tree: Arc<Tree>,
         observer: Arc<Observer>,
-        calls: Option<Arc<SystemCalls>>,
+        calls: Arc<SystemCalls>,
         below: &Path,
     ) -> Service {
         Service {
@@ -54,17 +54,20 @@ impl Service {
         operation: FileOperation,
         on: &[(INodeNo, Option<&OsStr>)],
     ) -> io::Result<()> {
-        if let Some(calls) = &self.calls {
-            calls.attribute(thread);
-        }
+        self.calls.attribute(thread);
         let paths = on.iter().map(|(id, name)| self.tree.path(id.0, *name)).collect();
         self.observer.admit(&Call { operation, paths })
     }
 
-    fn admit_sync(&self, thread: u32, id: INodeNo, is_data_only: bool) -> io::Result<SyncScope> {
+    fn serve_sync(
+        &self,
+        thread: u32,
+        id: INodeNo,
+        is_data_only: bool,
+        sync: &dyn Fn(SyncScope) -> io::Result<()>,
+    ) -> io::Result<()> {
         self.admit(thread, Fsync, &[(id, None)])?;
-        let scope = self.calls.as_ref().map(|it| it.complete_sync(thread, id.0, is_data_only));
-        Ok(scope.unwrap_or_default())
+        self.calls.complete_sync(thread, id.0, is_data_only, sync)
     }
 
     fn make(

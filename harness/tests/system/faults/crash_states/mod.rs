@@ -3,6 +3,7 @@
 mod commands;
 mod coverage;
 mod known;
+mod live;
 mod servers;
 mod system_calls;
 

@@ -8,7 +8,7 @@ use crate::workspace::{Workspace, assert_has, project};
 
 const OPTIONS: &str = "suite.yaml --depth 1 --window 500ms";
 
-fn prepare(start: &str, workload: &Value, fault: &Value) -> Workspace {
+pub(super) fn prepare(start: &str, workload: &Value, fault: &Value) -> Workspace {
     require::target(&["python3"]);
     let here = Workspace::empty();
     for file in ["server.py", "client.py"] {

@@ -226,16 +226,13 @@ impl Filesystem for Service {
         }
         let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
         let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
-        match &self.calls {
-            Some(calls) if is_writeback => calls.note_writeback(id.0),
-            Some(calls) if is_synchronous && written.is_ok() => {
-                calls.note_synchronous_write(
-                    request.pid(),
-                    id.0,
-                    offset..offset + data.len() as u64,
-                );
-            }
-            _ => {}
+        if is_writeback {
+            self.calls.note_writeback(id.0);
+        } else if is_synchronous && written.is_ok() {
+            let bytes = offset..offset + data.len() as u64;
+            self.calls.note_synchronous_write(request.pid(), id.0, bytes);
+        } else {
+            self.calls.note_write(request.pid(), id.0);
         }
         answer!(reply, written, bytes => reply.written(bytes as u32));
     }
@@ -267,7 +264,7 @@ impl Filesystem for Service {
         reply: ReplyEmpty,
     ) {
         let sync = |scope| self.tree.sync_within(&*self.files.get(handle)?, data, scope);
-        done(reply, self.admit_sync(request.pid(), id, data).and_then(sync));
+        done(reply, self.serve_sync(request.pid(), id, data, &sync));
     }
 
     fn opendir(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -308,8 +305,8 @@ impl Filesystem for Service {
     }
 
     fn fsyncdir(&self, request: &Request, id: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        let scope = self.admit_sync(request.pid(), id, false);
-        done(reply, scope.and_then(|it| self.tree.sync_directory_within(id.0, &it)));
+        let sync = |scope| self.tree.sync_directory_within(id.0, &scope);
+        done(reply, self.serve_sync(request.pid(), id, false, &sync));
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {

@@ -8,12 +8,14 @@
 //! FUSE                                                                      fsync with that SyncScope
 //! ```
 //!
-//! Nothing here depends on a recording, but only recordings apply a [`SyncScope`] to data so far.
+//! A signal can make an intercepted call fail, and only a recording can be repeated then. So a live run reads the
+//! range of a sync from `/proc`, and holds the call at its return: see `writers.rs`.
 
 mod hold;
 mod mount;
 mod open;
 mod time_slice;
+mod writers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -28,9 +30,11 @@ use self::hold::Hold;
 use self::mount::Mount;
 use self::open::OpenCall;
 pub(super) use self::time_slice::ShortSlice;
+use self::writers::Writers;
 use super::limits;
 use super::names::Id;
 use super::tree::{SyncScope, Tree};
+use crate::disk::DiskModel;
 use crate::disk::recording::{Caller, Recorder};
 use crate::disk::survival::PAGE_BYTES;
 use crate::isolation::sync_calls::{self, BlockedCall, Rule};
@@ -44,6 +48,7 @@ const FILE_CALLS: &[Rule] = &[
     Rule::with_flags(libc::SYS_msync, 2, libc::MS_SYNC),
     Rule::with_flags(libc::SYS_mmap, 3, libc::MAP_SHARED),
 ];
+const FILE_SYNCS: [libc::c_long; 3] = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_msync];
 const OUTSIDE_FILES_MAX: usize = 10_000;
 
 /// Observes the system calls on one disk.
@@ -51,6 +56,7 @@ pub(super) struct SystemCalls {
     tree: Arc<Tree>,
     mount: OnceLock<Mount>,
     hold: Hold,
+    writers: Writers,
     state: Mutex<State>,
 }
 
@@ -73,7 +79,13 @@ struct ExpectedSync {
 
 impl SystemCalls {
     pub(super) fn new(tree: Arc<Tree>) -> SystemCalls {
-        SystemCalls { tree, mount: OnceLock::new(), hold: Hold::new(), state: Mutex::default() }
+        SystemCalls {
+            tree,
+            mount: OnceLock::new(),
+            hold: Hold::new(),
+            writers: Writers::default(),
+            state: Mutex::default(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -82,6 +94,10 @@ impl SystemCalls {
 
     /// Starts to use the mount at `data`, and returns the calls to intercept besides [`GLOBAL_SYNCS`].
     pub(super) fn attach(&self, data: &Path) -> io::Result<Vec<Rule>> {
+        if !self.tree.observes_system_calls() {
+            let _ = self.mount.set(Mount::at(data)?);
+            return Ok(Vec::new());
+        }
         // A kernel that can do this also lets an intercepted call continue.
         sync_calls::without_descriptors(&mut || Ok(()))?;
         let _ = self.mount.set(Mount::at(data)?);
@@ -112,6 +128,9 @@ impl SystemCalls {
         let is_global = matches!(call.number, libc::SYS_sync | libc::SYS_syncfs);
         // These never reach the machine's own disks.
         call.result = is_global.then_some(0);
+        if !self.tree.observes_system_calls() {
+            return sync_all();
+        }
         let Some((mount, thread)) = self.mount.get().zip(Thread::find(call.thread)) else {
             self.tree.note_limit(limits::UNSEEN_CALLS);
             if is_global {
@@ -144,9 +163,7 @@ impl SystemCalls {
                 }
             }
             libc::SYS_msync => {
-                let maps = thread.read("maps").unwrap_or_default();
-                let addresses = first..first.saturating_add(second);
-                let parts = maps.lines().filter_map(|it| mount.mapped_part(it, &addresses));
+                let parts = mount.mapped_parts(&thread, [first, second]).into_iter();
                 self.begin_sync(
                     call,
                     &thread,
@@ -209,11 +226,18 @@ impl SystemCalls {
 
     /// Attributes the current request to `thread`, or to the kernel's writeback if that is 0.
     pub(super) fn attribute(&self, thread: u32) {
+        if !self.tree.observes_system_calls() {
+            return;
+        }
         let caller = Caller::identify(thread);
         if caller.is_asynchronous() {
             self.tree.note_limit(limits::ASYNCHRONOUS_IO);
         }
         caller.make_current();
+    }
+
+    pub(super) fn note_write(&self, thread: u32, inode: Id) {
+        self.writers.note(thread, inode);
     }
 
     pub(super) fn note_writeback(&self, inode: Id) {
@@ -226,13 +250,23 @@ impl SystemCalls {
         let expected = state.expected.entry(thread).or_default();
         let earlier = expected.pop().filter(|it| it.inode == inode && it.scope.start.is_none());
         if let Some(earlier) = earlier.and_then(|it| it.scope.range) {
-            bytes = earlier.start.min(bytes.start)..earlier.end.max(bytes.end);
+            bytes = span(&earlier, &bytes);
         }
         *expected = vec![ExpectedSync::of_pages(inode, &bytes)];
     }
 
-    /// Returns the scope of a FUSE fsync. One that was not held at its entry is delayed now.
-    pub(super) fn complete_sync(&self, thread: u32, inode: Id, is_data_only: bool) -> SyncScope {
+    /// Calls `sync` with the scope of a FUSE fsync. One that was not held at its entry is held now.
+    pub(super) fn complete_sync(
+        &self,
+        thread: u32,
+        inode: Id,
+        is_data_only: bool,
+        sync: &dyn Fn(SyncScope) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let is_live = !self.tree.observes_system_calls();
+        if is_live && self.tree.model() == DiskModel::V1 {
+            return sync(SyncScope::default());
+        }
         let expected = self.state().expected.get_mut(&thread).and_then(|syncs| {
             let index = syncs.iter().position(|it| it.inode == inode)?;
             Some(syncs.remove(index).scope)
@@ -241,23 +275,68 @@ impl SystemCalls {
             self.tree.note_limit(limits::UNSEEN_CALLS);
         }
         let mut scope = expected.unwrap_or_default();
-        if scope.start.is_none() {
-            scope.start = self.tree.sync_start(inode, is_data_only).ok();
-            let mut files = self.mapped_files();
-            // The kernel blocks the writeback of a file during its fsync.
-            files.retain(|it| *it != inode);
-            if let Some(mount) = self.mount.get() {
-                mount.try_write_back(&self.tree, &files);
-            }
-            std::thread::sleep(self.delay());
+        if scope.start.is_some() {
+            return sync(scope);
         }
-        scope
+        scope.start = self.tree.sync_start(inode, is_data_only).ok();
+        let call = Thread::find(thread).and_then(|it| it.registers());
+        let call = call.filter(|it| it.program_counter != 0);
+        let is_explicit = call.is_some_and(|it| FILE_SYNCS.contains(&it.system_call));
+        scope.range = match call {
+            Some(call) if call.system_call == libc::SYS_msync => {
+                self.msync_range(thread, inode, call.arguments)
+            }
+            // The range may be left from an asynchronous write, whose sync came from another thread.
+            Some(_) if is_explicit => None,
+            Some(call) if writers::is_write(call.system_call) => scope.range,
+            _ if is_live => {
+                self.tree.note_limit(limits::UNKNOWN_RANGES);
+                None
+            }
+            _ => scope.range,
+        };
+        let mut files = self.mapped_files();
+        // The kernel blocks the writeback of a file during its fsync.
+        files.retain(|it| *it != inode);
+        if let Some(mount) = self.mount.get() {
+            mount.try_write_back(&self.tree, &files);
+        }
+        std::thread::sleep(self.delay());
+        sync(scope)?;
+        if is_explicit {
+            self.let_writers_overtake(thread, inode);
+        }
+        Ok(())
+    }
+
+    /// Returns the pages of `inode` from the first to the last that an msync(2) covers.
+    fn msync_range(&self, thread: u32, inode: Id, arguments: [u64; 2]) -> Option<Range<u64>> {
+        let parts = self.mount.get()?.mapped_parts(&Thread::find(thread)?, arguments);
+        let ranges = parts.iter().filter(|(id, _)| *id == inode).map(|(_, bytes)| pages(bytes));
+        ranges.reduce(|all, next| span(&all, &next))
+    }
+
+    fn let_writers_overtake(&self, thread: u32, inode: Id) {
+        let Some(mount) = self.mount.get() else { return };
+        let blocked = self.writers.blocked_by(thread, inode, mount);
+        if !blocked.is_empty() && !writers::hold_return(thread, blocked) {
+            self.tree.note_limit(limits::REFUSED_PTRACE);
+        }
     }
 }
 
 impl ExpectedSync {
     fn of_pages(inode: Id, bytes: &Range<u64>) -> ExpectedSync {
-        let range = bytes.start / PAGE_BYTES * PAGE_BYTES..bytes.end.next_multiple_of(PAGE_BYTES);
-        ExpectedSync { inode, scope: SyncScope { start: None, range: Some(range) } }
+        ExpectedSync { inode, scope: SyncScope { start: None, range: Some(pages(bytes)) } }
     }
+}
+
+/// Widens `bytes` to whole pages.
+fn pages(bytes: &Range<u64>) -> Range<u64> {
+    bytes.start / PAGE_BYTES * PAGE_BYTES..bytes.end.next_multiple_of(PAGE_BYTES)
+}
+
+/// Returns the smallest range that contains both.
+fn span(first: &Range<u64>, second: &Range<u64>) -> Range<u64> {
+    first.start.min(second.start)..first.end.max(second.end)
 }

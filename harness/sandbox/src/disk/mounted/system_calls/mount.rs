@@ -62,12 +62,19 @@ impl Mount {
         self.root.ancestors().skip(1).any(matches) || matches(&thread.directory.join("root"))
     }
 
-    /// Returns the file and its bytes that a `line` of `/proc/PID/maps` shares at `addresses`.
-    pub(super) fn mapped_part(
+    /// Returns the files and their bytes that `thread` syncs with these arguments of msync(2).
+    pub(super) fn mapped_parts(
         &self,
-        line: &str,
-        addresses: &Range<u64>,
-    ) -> Option<(Id, Range<u64>)> {
+        thread: &Thread,
+        [address, length]: [u64; 2],
+    ) -> Vec<(Id, Range<u64>)> {
+        let maps = thread.read("maps").unwrap_or_default();
+        let addresses = address..address.saturating_add(length);
+        maps.lines().filter_map(|it| self.mapped_part(it, &addresses)).collect()
+    }
+
+    /// Returns the file and its bytes that a `line` of `/proc/PID/maps` shares at `addresses`.
+    fn mapped_part(&self, line: &str, addresses: &Range<u64>) -> Option<(Id, Range<u64>)> {
         let [span, mode, offset, device, inode, ..] = line.split(' ').collect::<Vec<_>>()[..]
         else {
             return None;

@@ -47,6 +47,10 @@ impl Tree {
         self.state().model = model;
     }
 
+    pub(in super::super) fn model(&self) -> DiskModel {
+        self.state().model
+    }
+
     /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
     /// written nothing, and one that fails after its first page is short.
     pub(in super::super) fn write(
@@ -155,7 +159,14 @@ impl Tree {
     ) -> io::Result<()> {
         self.state().inode(file.id())?.has_buffered_writes = false;
         let start = scope.start.map_or_else(|| self.sync_start(file.id(), is_data_only), Ok)?;
-        self.record_fsync(file.id(), start, scope.range, &|| file.sync())?;
+        let sync = || match &scope.range {
+            Some(range) => file.sync_with(&|below, fate| {
+                locked(&self.shared.ledger).settle_range(file.id(), below, range, fate);
+                Ok(())
+            }),
+            None => file.sync(),
+        };
+        self.record_fsync(file.id(), start, scope.range.clone(), &sync)?;
         self.commit(start.journal_end)
     }
 
@@ -269,7 +280,11 @@ impl Tree {
         if self.observes_system_calls() {
             return self.state().limits.iter().copied().collect();
         }
-        Vec::from_iter(self.state().has_widened_sync.then_some(WIDENED_SYNCS))
+        let state = self.state();
+        if state.model == DiskModel::V1 {
+            return Vec::from_iter(state.has_widened_sync.then_some(WIDENED_SYNCS));
+        }
+        limits::OF_LIVE_RUNS.into_iter().filter(|it| state.limits.contains(it)).collect()
     }
 
     pub(in super::super) fn observes_system_calls(&self) -> bool {

@@ -222,6 +222,7 @@ fn a_refused_write_reports_what_it_has_written() {
 #[test]
 fn limits_are_named_where_they_apply() {
     let (_scratch, tree) = disk();
+    tree.set_model(DiskModel::V1);
     let limits = || tree.limits().join("\n");
     let file = durable(&tree, ROOT, "f", b"..");
     let write_synchronously = || {
@@ -256,4 +257,32 @@ fn settling_makes_earlier_changes_durable_but_not_later_ones() {
         rename(tree, directory, "f", "g");
     });
     assert_eq!(left, BTreeSet::from([Files::from([("f".to_owned(), b"early".to_vec())])]));
+}
+
+#[test]
+fn the_sync_of_a_range_keeps_its_bytes_and_leaves_the_others_unsynced() {
+    let (_scratch, tree) = disk();
+    let mut lost_bytes = 0;
+    for seed in 0..100 {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let file = durable(&tree, ROOT, &seed.to_string(), &[9; 3000]);
+        let read = || fs::read(tree.content(file.id())).unwrap();
+        for byte in 1..4 {
+            let offset = rng.random_range(0..12_000);
+            write(&tree, &file, offset, &vec![byte; rng.random_range(1..6000)]);
+        }
+        let written = read();
+        tree.sync_within(&file, true, SyncScope { start: None, range: Some(4096..8192) }).unwrap();
+        let remains = if seed % 2 == 0 { Remains::Nothing } else { Remains::Ordered };
+        lost_bytes += tree.lose_power(remains, &mut rng).unwrap().total.bytes;
+        let mut left = read();
+        left.resize(written.len(), 0);
+        let page = written.len().min(4096)..written.len().min(8192);
+        assert!(left[page.clone()] == written[page.clone()], "seed {seed}");
+        if remains == Remains::Nothing {
+            assert!(left[..3000] == [9; 3000], "seed {seed}");
+            assert!(left[page.end..].iter().all(|it| *it == 0), "seed {seed}");
+        }
+    }
+    assert!(lost_bytes > 0);
 }
