@@ -110,12 +110,15 @@ impl Plan {
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
         // The plan states the defaults, because plans of earlier releases lack these keys and had others.
-        if suite.cluster.supports(targets::Capability::FileOperations) {
+        let is_external = suite.cluster.supports(targets::Capability::FileOperations);
+        if is_external {
             suite.cluster.settle.get_or_insert(true);
-            suite.cluster.disk_model = Some(suite.cluster.resolved_disk_model());
         }
         let clients = clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
+        if is_external || faults.iter().any(|it| it.act.has(Tag::InterceptsDisk)) {
+            suite.cluster.disk_model = Some(suite.cluster.resolved_disk_model());
+        }
         Plan { seed, suite, clients, unplaced, faults, script: Vec::new(), copies: 1 }
     }
 

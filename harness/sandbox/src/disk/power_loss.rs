@@ -69,17 +69,18 @@ impl LossReport {
 }
 
 /// Discards what a killed node had not synced. What survives of it is drawn from `rng` according to
-/// `remains`. *Returns* what was discarded: zeros if the directory is empty or does not exist.
+/// `remains` and [`DiskModel::V1`]. *Returns* what was discarded: zeros if the directory is empty or does not exist.
 ///
 /// *Errors*: `WouldBlock` while the node runs; `NotFound` if there are files, but not those of a
 /// [`FaultyDisk`](super::FaultyDisk), so that it is unknown what was synced.
 pub fn lose_power(data: &Path, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
-    discard_unsynced(data, remains, rng).map(|report| report.total)
+    discard_unsynced(data, DiskModel::V1, remains, rng).map(|report| report.total)
 }
 
-/// Carries out [`lose_power`], and also returns which files changed.
+/// Carries out [`lose_power`] under any `model`, and also returns which files changed.
 pub(super) fn discard_unsynced(
     data: &Path,
+    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
 ) -> io::Result<LossReport> {
@@ -99,7 +100,15 @@ pub(super) fn discard_unsynced(
         }
         directories.push((path, seen, left));
     }
-    restore_files(&book, &places(&room, &directories)?, &directories, remains, rng, &mut lost)?;
+    restore_files(
+        &book,
+        &places(&room, &directories)?,
+        &directories,
+        model,
+        remains,
+        rng,
+        &mut lost,
+    )?;
     take_names(&room, &directories)?;
     give_names(&directories, &places(&room, &directories)?)?;
     // Everything that is left is durable now.
@@ -156,6 +165,7 @@ fn restore_files(
     book: &UnsyncedChanges,
     places: &BTreeMap<FileId, PathBuf>,
     directories: &[Settled],
+    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
     lost: &mut LossReport,
@@ -168,9 +178,7 @@ fn restore_files(
         let Some(place) = places.get(file) else { continue };
         let remains = if named.contains(file) { remains } else { Remains::Nothing };
         let ends: Vec<u64> = changes.iter().map(|it| it.number).chain([u64::MAX]).collect();
-        // The plans of the bundled store name no version. It gets holes through `remains`.
-        let bytes =
-            restore_file(changes, place, remains.choose(&ends, rng), DiskModel::V1, remains, rng)?;
+        let bytes = restore_file(changes, place, remains.choose(&ends, rng), model, remains, rng)?;
         lost.note_content(&place.file_name().unwrap_or_default().to_string_lossy(), bytes);
     }
     Ok(())

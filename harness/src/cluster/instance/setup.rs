@@ -107,19 +107,17 @@ impl Instance {
             shutdown: None,
             own_files: Vec::new(),
         };
+        let model = disk_model.unwrap_or(DiskModel::V1);
         match controls {
             Controls::Options => instance.pass_options(),
             Controls::Outside { program, port, stop_signal, .. } => {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                let model = disk_model.unwrap_or(DiskModel::V1);
                 instance.control_from_outside(&program, port, records_disk.then_some(model))?;
-                if let Some(disk) = instance.data.mounted() {
-                    disk.set_model(model);
-                }
             }
         }
+        instance.data.set_model(model);
         for entry in std::fs::read_dir(&instance.home)? {
             instance.own_files.push(entry?.path());
         }

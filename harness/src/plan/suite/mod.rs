@@ -196,7 +196,7 @@ pub struct ClusterSpec {
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
-    /// The version of the disk model for an external target. Default: the newest, but `v1` in a plan or
+    /// The version of the disk model. Default: the newest, but `v1` in a plan or
     /// with `append-holes: false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_model: Option<DiskModel>,

@@ -11,7 +11,7 @@ use vfs::{Data, ModelDisk, Names};
 
 use super::super::{Hits, Lost, Orders, Remains, lose_power};
 use super::*;
-use crate::disk::Point;
+use crate::disk::{DataDirectory, DiskModel, Point};
 
 const SLOTS: usize = 3;
 
@@ -437,4 +437,22 @@ fn a_write_is_torn_at_sectors() {
         seen.insert(left);
     }
     assert!(seen.contains(&0) && seen.contains(&1600) && seen.len() > 3, "{seen:?}");
+}
+
+#[test]
+fn an_undone_truncation_leaves_zeros_except_under_v1() {
+    let leaves_zeros = |model, seed| {
+        let home = tempfile::tempdir().unwrap();
+        let mut data = DataDirectory::create(home.path()).unwrap();
+        data.set_model(model);
+        let path = data.path().join("file");
+        fs::write(&path, "older").unwrap();
+        let disk = FaultyDisk::open(data.path(), &home.path().join("orders")).unwrap();
+        disk.open(&path).unwrap().set_len(3).unwrap();
+        drop(disk);
+        data.lose_power(None, &mut ChaCha8Rng::seed_from_u64(seed)).unwrap();
+        fs::read(path).unwrap() == b"old\0\0"
+    };
+    let seed = (0..100).find(|it| leaves_zeros(DiskModel::V2, *it)).unwrap();
+    assert!(!leaves_zeros(DiskModel::V1, seed));
 }
