@@ -28,7 +28,7 @@ use crate::trials::crash_points::server::needs_live_runs;
 
 const HOW: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
-The states up to --depth come first. Unless that is given as 1 or 2, a fixed number of deeper
+The states up to --depth come first. Unless that is given as 1, a fixed number of deeper
 and random states follows. With --time-limit, the search goes on until then.
 A cluster gets a live run for each state, until one fails.
 A suite's first `crash-point` supplies the nodes, files and defaults. Other faults are left out.
@@ -154,7 +154,7 @@ impl CrashPointsArguments {
             depth,
             is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
-            has_extra_states: self.depth.is_none_or(|it| it > DEFAULT_DEPTH)
+            has_extra_states: self.depth.is_none_or(|it| it >= DEFAULT_DEPTH)
                 || self.execution.time_limit.is_some(),
             has_call_stacks: !self.no_call_stacks,
             accepts_first_start: self.accept_first_start_failures,

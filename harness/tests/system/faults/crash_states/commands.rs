@@ -91,8 +91,8 @@ fn a_failure_that_needs_two_losses_is_found_at_random_and_reduced() {
     let check = "grep -q ... p; case $(cat p q r s | xargs) in 'old new old new') exit 1; esac";
     let here =
         prepare(json!({"setup": "echo old | tee p q r s", "workload": workload, "check": check}));
-    search(&here, "test.yaml --depth 2", 0);
-    cause(&search(&here, "test.yaml --depth 9", 1), "lost `write p` and lost `write r`");
+    search(&here, "test.yaml --depth 1", 0);
+    cause(&search(&here, "test.yaml --depth 2", 1), "lost `write p` and lost `write r`");
 }
 
 #[test]
