@@ -69,9 +69,13 @@ impl Recoveries<'_, '_> {
         if unsynced.is_empty() || is_in_call || self.trial.search.options.fault == Fault::Kill {
             return Ok(false);
         }
-        if self.run.facts.has_mapped_writes {
+        // Mapped stores survive a kill, and are all recorded only at an intercepted sync or at a mark.
+        let next = &point.recording.operations[point.index];
+        let intercepts = self.run.facts.sees_syncs && self.trial.intercepts_file_calls();
+        let is_written_back = next.is_mark() || next.is_sync() && intercepts;
+        if self.run.facts.has_mapped_writes && !is_written_back {
             self.trial.note_not_checked(
-                "a kill followed by a power loss, because the program writes through a memory map",
+                "a power loss after a kill, except for kills at an intercepted sync, because the program writes through a memory map",
             );
             return Ok(false);
         }

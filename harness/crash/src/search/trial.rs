@@ -128,12 +128,16 @@ impl<'a> Trial<'a> {
         }
     }
 
+    pub(super) fn intercepts_file_calls(&self) -> bool {
+        self.intercepts_file_calls.load(Ordering::Relaxed)
+    }
+
     /// Returns the options for a recording that begins on a known state.
     pub(super) fn recorder_options(&self) -> RecorderOptions {
         RecorderOptions {
             limit_bytes: self.search.options.limit_bytes,
             initial_data: InitialData::Omitted,
-            intercepts_file_calls: self.intercepts_file_calls.load(Ordering::Relaxed),
+            intercepts_file_calls: self.intercepts_file_calls(),
             disk_model: self.search.options.model.version,
             ..RecorderOptions::new(self.search.scratch.new_recording())
         }

@@ -132,7 +132,7 @@ impl Operation {
     }
 
     /// Whether it syncs one file or all.
-    fn is_sync(&self) -> bool {
+    pub fn is_sync(&self) -> bool {
         matches!(self.effect, Effect::Sync { .. } | Effect::SyncAll)
     }
 

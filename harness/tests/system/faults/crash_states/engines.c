@@ -1,4 +1,4 @@
-// Small storage engines: engines NAME broken|correct setup|workload|check.
+// Small storage engines: engines NAME broken|correct setup|workload|check|write.
 //
 // Record n is the byte n at the start of page n in `db`. Each line of output acknowledges the records up to it.
 #define _GNU_SOURCE
@@ -77,6 +77,13 @@ static void write_ahead(void) {
     puts("1");
 }
 
+// Broken: after a restart, acknowledges a record that may be only in the page cache.
+static int resume(void) {
+    assert(!correct || !fsync(db));
+    printf("%d\n", get(db, 1));
+    return 0;
+}
+
 // Broken: gives an unsynced file its name.
 static void temporary_file(void) {
     char path[32];
@@ -110,7 +117,7 @@ static void timer(void) {
         assert(mmap(NULL, PAGE, PROT_READ, MAP_SHARED, db, 0) != MAP_FAILED);
     }
     put(1);
-    assert(!correct || !fsync(db));
+    if (correct || has("group-commit")) assert(!fsync(db));
     signal(SIGALRM, SIG_IGN);
     puts("1");
 }
@@ -134,12 +141,18 @@ int main(int count, char **arguments) {
         assert(!has("write-ahead") || get(db, 1) <= get(open("log", O_RDONLY), 0));
         return 0;
     }
+    if (!strcmp(arguments[3], "write")) return resume();
     if (has("mapped")) map = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, db, 0);
-    if (has("group-commit")) group_commit();
     if (has("range")) range();
     if (has("write-ahead")) write_ahead();
+    if (has("resume")) {
+        put(1);
+        assert(!msync(map, SIZE, MS_SYNC));
+        puts("1");
+    }
     if (has("tmpfile")) temporary_file();
     if (has("syncfs")) file_system();
     if (has("timer")) timer();
+    if (has("group-commit")) group_commit();
     if (has("unobservable")) unobservable();
 }

@@ -17,8 +17,11 @@ fn compile_engines() -> Workspace {
 
 fn select(here: &Workspace, engine: &str, variant: &str) {
     let step = |step: &str| json!(["./engines", engine, variant, step]);
-    let test =
+    let mut test =
         json!({"setup": step("setup"), "workload": step("workload"), "check": step("check")});
+    if engine.contains("resume") {
+        test["write"] = step("write");
+    }
     here.write("test.yaml", &test.to_string());
 }
 
@@ -54,6 +57,12 @@ fn a_mapped_page_can_reach_the_disk_before_the_log() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_mapped_store_stays_unsynced_across_a_kill() {
+    find(&["mapped-resume"], "lost `write db`");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_file_from_o_tmpfile_needs_an_fsync() {
     find(&["tmpfile"], "lost `write (O_TMPFILE)`");
 }
@@ -67,7 +76,7 @@ fn a_syncfs_of_another_file_system_makes_nothing_durable() {
 #[test]
 #[ignore = "slow tier"]
 fn signals_do_not_make_file_calls_fail() {
-    find(&["timer"], "lost `write db`");
+    find(&["timer", "timer-group-commit"], "lost `write db`");
 }
 
 #[test]
