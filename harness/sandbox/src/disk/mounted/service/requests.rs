@@ -263,7 +263,7 @@ impl Filesystem for Service {
         data: bool,
         reply: ReplyEmpty,
     ) {
-        let sync = |scope| self.tree.sync_within(&*self.files.get(handle)?, data, scope);
+        let sync = |scope| self.tree.sync_within(&*self.files.get(handle)?, data, &scope);
         done(reply, self.serve_sync(request.pid(), id, data, &sync));
     }
 

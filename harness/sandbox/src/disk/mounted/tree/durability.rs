@@ -155,7 +155,7 @@ impl Tree {
         &self,
         file: &Open,
         is_data_only: bool,
-        scope: SyncScope,
+        scope: &SyncScope,
     ) -> io::Result<()> {
         self.state().inode(file.id())?.has_buffered_writes = false;
         let start = scope.start.map_or_else(|| self.sync_start(file.id(), is_data_only), Ok)?;
@@ -183,7 +183,7 @@ impl Tree {
 
     #[cfg(test)]
     pub(in super::super) fn sync(&self, file: &Open, is_data_only: bool) -> io::Result<()> {
-        self.sync_within(file, is_data_only, SyncScope::default())
+        self.sync_within(file, is_data_only, &SyncScope::default())
     }
 
     #[cfg(test)]

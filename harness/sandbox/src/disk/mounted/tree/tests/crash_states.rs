@@ -272,7 +272,7 @@ fn the_sync_of_a_range_keeps_its_bytes_and_leaves_the_others_unsynced() {
             write(&tree, &file, offset, &vec![byte; rng.random_range(1..6000)]);
         }
         let written = read();
-        tree.sync_within(&file, true, SyncScope { start: None, range: Some(4096..8192) }).unwrap();
+        tree.sync_within(&file, true, &SyncScope { start: None, range: Some(4096..8192) }).unwrap();
         let remains = if seed % 2 == 0 { Remains::Nothing } else { Remains::Ordered };
         lost_bytes += tree.lose_power(remains, &mut rng).unwrap().total.bytes;
         let mut left = read();
