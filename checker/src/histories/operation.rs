@@ -60,6 +60,14 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// The error of an update whose client closed its connection on purpose, before the reply.
+    pub const ABANDONED: &str = "abandoned by the client";
+
+    /// Whether the client abandoned it. It may have happened, and says nothing about availability.
+    pub fn is_abandoned(&self) -> bool {
+        self.error.as_deref() == Some(Operation::ABANDONED)
+    }
+
     /// Returns the line number of the invocation, from one, as reports and certificates use it.
     pub fn line(&self) -> usize {
         self.invoked + 1

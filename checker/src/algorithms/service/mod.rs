@@ -27,11 +27,12 @@ pub(crate) use stretch::{Stretch, stretches};
 /// Why nothing is measured if the events have no times.
 pub(crate) const NO_TIMES: &str = "the events of the history have no times";
 
-/// Returns all requests to coordinators for `keyspace`, sorted by invocation.
+/// Returns all requests to coordinators for `keyspace` whose clients waited, sorted by invocation.
 pub(crate) fn asked<'h>(history: &'h History, keyspace: &Keyspace) -> Vec<Act<'h>> {
     let keys = Key::all(history, keyspace);
     let mut asked: Vec<Act<'_>> =
         keys.iter().flat_map(Key::acts).filter(Act::is_coordinated).collect();
+    asked.retain(|act| act.error() != Some(crate::operation::Operation::ABANDONED));
     asked.sort_unstable_by_key(|act| act.number);
     asked
 }

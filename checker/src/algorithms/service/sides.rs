@@ -44,7 +44,7 @@ impl<'h> Sides<'h> {
         operations: impl Iterator<Item = &'h Operation>,
         duty: impl Fn(&[String]) -> Option<Duty>,
     ) {
-        for operation in operations.filter(|operation| operation.is_coordinated()) {
+        for operation in operations.filter(|it| it.is_coordinated() && !it.is_abandoned()) {
             for cut in &self.cuts {
                 let Some(place) = cut.side_of(operation) else { continue };
                 let Some(duty) = duty(&cut.sides[place]) else { continue };
