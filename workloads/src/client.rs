@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use checker::Value;
@@ -24,6 +25,9 @@ pub enum Completion {
 }
 
 /// A connection to one node, which carries out one operation at a time.
+///
+/// To abandon an operation, the harness drops its future and then the client, which should close its
+/// connection at once.
 pub trait Client: Send {
     /// Carries out `invocation`, within the timeout that the client was opened with.
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion>;
@@ -57,4 +61,10 @@ pub trait Connector: Send + Sync {
         address: SocketAddr,
         timeout: Duration,
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>>;
+
+    /// Returns another connector for operations that will be abandoned, if dropping one of this
+    /// connector's clients may leave its connection open, as in a shared process or a pool.
+    fn for_abandoning(&self) -> Option<Arc<dyn Connector>> {
+        None
+    }
 }

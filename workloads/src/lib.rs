@@ -57,6 +57,7 @@ mod operation_kind;
 pub mod options;
 mod overwriting;
 pub mod pipeline;
+mod process_group;
 pub mod promise;
 pub mod register;
 pub mod registry;

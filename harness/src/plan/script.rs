@@ -38,6 +38,9 @@ pub struct Line {
     /// The argument of the operation.
     #[serde(default, skip_serializing_if = "Value::is_nil")]
     pub value: Value,
+    /// Whether the client hangs up before the reply to this update is due.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub abandon: bool,
 }
 
 /// The remaining operations of each worker, as a generator. Workers are numbered copy by copy.

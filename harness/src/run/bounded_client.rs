@@ -24,6 +24,10 @@ impl Connector for BoundedConnector {
             Ok(Box::new(BoundedClient { inner, limit, was_cancelled: false }) as _)
         })
     }
+
+    fn for_abandoning(&self) -> Option<Arc<dyn Connector>> {
+        Some(Arc::new(BoundedConnector(self.0.for_abandoning()?)))
+    }
 }
 
 struct BoundedClient {

@@ -9,6 +9,7 @@
 //! derives that from the plan and the history. So a crash of a node never ends a run, while a history that
 //! cannot be written does.
 
+mod abandon;
 pub mod arrivals;
 pub(crate) mod assertions;
 pub(crate) mod bench;

@@ -132,7 +132,7 @@ mod tests {
     async fn a_line_waits_for_those_before_it_to_end() {
         let line = |at, after| {
             let (f, key, value) = (Function::Read, "r:1".to_owned(), Value::Nil);
-            Line { at: Duration::from_millis(at), after, client: 3, f, key, value }
+            Line { at: Duration::from_millis(at), after, client: 3, f, key, value, abandon: false }
         };
         let ended = Arc::new(AtomicU64::new(0));
         let mut pacing =

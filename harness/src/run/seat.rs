@@ -15,9 +15,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::Operation;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use workloads::{BrokenClient, Client, Connector};
+use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
+
+use super::abandon::Abandoner;
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
@@ -47,6 +50,9 @@ pub struct Seat {
     broken: Option<BrokenClient>,
     /// The nodes whose clients a scenario has paused.
     pub(super) paused: Option<watch::Receiver<BTreeSet<String>>>,
+    pub(super) abandoner: Option<Abandoner>,
+    /// Whether the client comes from [`Connector::for_abandoning`].
+    is_for_abandoning: bool,
 }
 
 impl Seat {
@@ -74,6 +80,8 @@ impl Seat {
             client,
             broken,
             paused: None,
+abandoner: None,
+is_for_abandoning: false,
         }
     }
 
@@ -119,6 +127,35 @@ impl Seat {
         (&self.nodes[self.at].0, client)
     }
 
+    /// Carries out `invocation` on the connection that [`Seat::client`] returned last, or abandons it.
+    pub(super) async fn invoke(&mut self, invocation: &Invocation) -> std::io::Result<Completion> {
+        let client = self.client.as_deref_mut().expect("a client was returned before");
+        let completion = match &mut self.abandoner {
+            Some(abandoner) => abandoner.invoke(client, invocation).await?,
+            None => Some(client.invoke(invocation).await),
+        };
+        self.broken = client.broken().cloned();
+        Ok(completion.unwrap_or_else(|| {
+            self.client = None;
+            self.at = self.home;
+            Completion::Info(Operation::ABANDONED.to_owned())
+        }))
+    }
+
+    /// Drops a connection on which the next update could not be abandoned, and returns whether it did.
+    pub(super) fn disconnect_for_abandoning(&mut self) -> bool {
+        if self.is_for_abandoning || self.connector_for_abandoning().is_none() {
+            return false;
+        }
+        self.return_home_if_needed();
+        self.client.take().is_some()
+    }
+
+    fn connector_for_abandoning(&self) -> Option<Arc<dyn Connector>> {
+        self.abandoner.as_ref().filter(|it| it.is_armed())?;
+        self.connector.for_abandoning()
+    }
+
     /// Drops the connection if it is lost, or if it has led to another node than home for too long.
     fn return_home_if_needed(&mut self) {
         let Some(client) = &self.client else { return };
@@ -141,7 +178,10 @@ impl Seat {
         }
         let (_, address) = self.nodes[self.at];
         let start = Instant::now();
-        match self.connector.connect(address, self.timeout).await {
+        let special = self.connector_for_abandoning();
+        self.is_for_abandoning = special.is_some();
+        let connector = special.unwrap_or_else(|| Arc::clone(&self.connector));
+        match connector.connect(address, self.timeout).await {
             Ok(client) => {
                 self.client = Some(client);
                 self.connect_error = None;

@@ -53,6 +53,10 @@ impl Worker {
         let Worker { number, workers, mut seat, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
+            // Guarantees of a session do not carry over to another client process.
+            if seat.disconnect_for_abandoning() {
+                process += workers;
+            }
             // A client without a connection must not take an operation that another could send.
             if seat.client(&mut stop).await.is_none() {
                 seat.broken().cloned().map_or(Ok(()), Err)?;
@@ -70,9 +74,9 @@ impl Worker {
             let mut event = invoked(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
             record(&recorder, &generator, &mut event)?;
-            complete(&mut event, client.invoke(&invocation).await);
+            complete(&mut event, seat.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;
-            client.broken().cloned().map_or(Ok(()), Err)?;
+            seat.broken().cloned().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process += workers;
             }

@@ -11,6 +11,7 @@ use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::Plan;
 use crate::plan::script::Script;
 use crate::plan::seed::Seed;
+use crate::run::abandon::Abandonment;
 use crate::run::clients::Clients;
 use crate::run::open_loops::OpenLoops;
 use crate::run::pacing::Pacing;
@@ -33,7 +34,7 @@ impl Workers {
         clients: &Clients,
         recorder: &Recorder,
     ) -> Workers {
-        let seats = take_seats(plan, clients).await;
+        let seats = take_seats(plan, clients, &Abandonment::new(plan)).await;
         Workers::start(plan, clients, recorder, seats, Instant::now(), &OpenLoops::default())
     }
 
@@ -115,13 +116,16 @@ impl Workers {
 
 /// Returns the seat of each worker. Programs of the user are started here, before the timeline:
 /// they may need seconds, and the first faults would meet no operation.
-pub(super) async fn take_seats(plan: &Plan, clients: &Clients) -> Vec<Seat> {
+pub(super) async fn take_seats(plan: &Plan, clients: &Clients, abandonment: &Abandonment) -> Vec<Seat> {
     let numbered =
         plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();
     let seats = numbered.map(|(number, client)| {
         let nodes = client.nodes.iter().map(|name| (name.clone(), clients.nodes[name]));
         let connector = clients.connector(&*clients.workloads[client.workload]);
-        Seat::new(nodes.collect(), number, connector, plan.suite.workloads[client.workload].timeout)
+        let timeout = plan.suite.workloads[client.workload].timeout;
+        let mut seat = Seat::new(nodes.collect(), number, connector, timeout);
+        seat.abandoner = abandonment.for_worker(plan, client, number);
+        seat
     });
     let mut seats: Vec<Seat> = seats.collect();
     if !clients.driver.is_direct() {

@@ -10,6 +10,7 @@ use anyhow::{Context, Result};
 use checker::Budget;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::abandon::Abandonment;
 use super::context::RunContext;
 use super::control::Session;
 use super::crash_loops::StabilityWatch;
@@ -51,6 +52,7 @@ struct Work<'a, 'r> {
     last_poll: Option<Instant>,
     timeline: Timeline,
     workers: Workers,
+    abandonment: Abandonment,
     warm_up: WarmUp,
     gate: RecoveryGate,
     quiet: QuietPeriods,
@@ -70,7 +72,8 @@ pub(super) async fn run_timeline(
     let gate = RecoveryGate::watch(plan, recorder);
     run.service.follow(recorder);
     let quiet = QuietPeriods::listen(&clients.workloads)?;
-    let mut seats = take_seats(plan, clients).await;
+    let abandonment = Abandonment::new(plan);
+    let mut seats = take_seats(plan, clients, &abandonment).await;
     for seat in &mut seats {
         seat.paused = Some(supervisor.nemesis.paused_clients());
     }
@@ -87,6 +90,7 @@ pub(super) async fn run_timeline(
         last_poll: None,
         timeline: Timeline::of(plan),
         workers: Workers::start(plan, clients, recorder, seats, start, &open),
+        abandonment,
         warm_up,
         gate,
         quiet,
@@ -95,6 +99,7 @@ pub(super) async fn run_timeline(
     let followed = work.follow().await;
     // A failed step may have left faults active.
     followed.and(work.supervisor.heal().await)?;
+    work.abandonment.record_gaps(plan, recorder)?;
     let mut timer = RecoveryTimer::start();
     let has_recovered = work.extend_recovery(&timer).await?;
     if has_recovered {
@@ -230,6 +235,9 @@ impl<'r> Work<'_, 'r> {
     }
 
     async fn step(&mut self, step: Step) -> Result<()> {
+        if let Step::Phase(phase) = &step {
+            self.abandonment.set_active(*phase == Phase::Faults);
+        }
         match step {
             // The recovery may have to be extended first.
             Step::Phase(Phase::Over) => Ok(()),

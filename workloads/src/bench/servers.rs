@@ -137,7 +137,7 @@ async fn call_etcd(mut client: EtcdClient, reads: Reads, call: Call) -> io::Resu
 }
 
 async fn call_postgres(
-    session: Rc<(tokio_postgres::Client, [Statement; 3])>,
+    session: Rc<(postgres::ClosingClient, [Statement; 3])>,
     call: Call,
 ) -> io::Result<Response> {
     let (client, [get, put, scan]) = &*session;

@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use checker::{Function, Value};
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
@@ -74,7 +75,7 @@ pub(super) struct PostgresConnector {
 }
 
 struct PostgresClient {
-    client: tokio_postgres::Client,
+    client: ClosingClient,
     /// What kind of client it is.
     kind: PostgresConnector,
     timeout: Duration,
@@ -250,12 +251,26 @@ pub(crate) fn told(error: &tokio_postgres::Error) -> String {
     error.as_db_error().map_or_else(|| error.to_string(), |refused| refused.message().to_owned())
 }
 
+/// A client that closes its connection when it is dropped. The driver would wait for pending replies.
+pub(crate) struct ClosingClient {
+    client: tokio_postgres::Client,
+    _close: oneshot::Sender<()>,
+}
+
+impl std::ops::Deref for ClosingClient {
+    type Target = tokio_postgres::Client;
+
+    fn deref(&self) -> &tokio_postgres::Client {
+        &self.client
+    }
+}
+
 /// Connects to a server. Returns the client, and whether the server has warned that a commit was not
 /// replicated.
 pub(crate) async fn open(
     server: SocketAddr,
     login: &Login,
-) -> io::Result<(tokio_postgres::Client, Arc<AtomicBool>)> {
+) -> io::Result<(ClosingClient, Arc<AtomicBool>)> {
     let mut config = Config::new();
     config.host(server.ip().to_string()).port(server.port());
     config.user(login.user.as_deref().unwrap_or(USER));
@@ -271,8 +286,17 @@ pub(crate) async fn open(
             _ => io::Error::other(error),
         })?;
     let is_warned = Arc::new(AtomicBool::new(false));
-    tokio::spawn(carry(connection, Arc::clone(&is_warned)));
-    Ok((client, is_warned))
+    let messages = carry(connection, Arc::clone(&is_warned));
+    let (close, closed) = oneshot::channel();
+    tokio::spawn(async move {
+        // The driver goes first, so that an idle connection ends with a `Terminate` message.
+        tokio::select! {
+            biased;
+            () = messages => {}
+            _ = closed => {}
+        }
+    });
+    Ok((ClosingClient { client, _close: close }, is_warned))
 }
 
 /// Creates the missing tables, which only a primary can.

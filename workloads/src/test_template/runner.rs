@@ -12,8 +12,6 @@ use std::time::Duration;
 
 use checker::Value;
 use logs::last_line;
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 use tokio::sync::RwLock;
 use tokio::time::{sleep, timeout};
@@ -21,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::containers::{Container, Manifest};
 use super::program::{EXEC_ERROR, End, POLL_INTERVAL, Program};
 use super::replies::await_reply;
+use crate::process_group::ProcessGroup;
 use super::{
     ANYTIME, FINALLY, FIRST, PARALLEL, QuietRequests, SERIAL, SINGLETON, TestTemplateOptions,
 };
@@ -225,7 +224,7 @@ impl Runner {
 
     async fn execute(&self, program: &Program<'_>, scratch: &Path) -> io::Result<End> {
         let mut child = self.spawn(program, scratch)?;
-        let group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
+        let group = ProcessGroup::led_by(&child);
         let end = program.wait(&mut child, scratch, self.shared.timeout()).await?;
         if matches!(end, End::Timeout | End::Interrupted(_)) && !program.name.starts_with(ANYTIME) {
             self.shared.has_stopped_program.store(true, Ordering::Relaxed);
@@ -285,14 +284,4 @@ impl Runner {
 async fn back_off(reason: &str) -> Completion {
     sleep(POLL_INTERVAL).await;
     Completion::Info(reason.to_owned())
-}
-
-/// Kills a process group when it is dropped.
-struct ProcessGroup(Option<Pid>);
-
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        // This fails if all its processes have ended.
-        let _ = self.0.map(|group| killpg(group, Signal::SIGKILL));
-    }
 }

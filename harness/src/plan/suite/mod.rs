@@ -296,6 +296,10 @@ pub struct Load {
     #[serde(default = "one_second", with = "duration")]
     #[schemars(with = "DurationText")]
     pub timeout: Duration,
+    /// The share of updates in the phase `faults` whose client hangs up before the reply is due.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 1))]
+    pub abandon: Option<f64>,
 }
 
 /// When the next operation of a group of clients begins.

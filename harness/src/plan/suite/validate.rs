@@ -191,6 +191,17 @@ fn cluster(suite: &Suite) -> Result<(), Mistake> {
     cluster.database().validate(suite)
 }
 
+fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
+    match workload.without_command() {
+        _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),
+        WorkloadSpec::Lock(_) => Some("does not work with locks, which may end with a connection"),
+        WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_) => {
+            Some("needs a workload whose clients send updates")
+        }
+        _ => None,
+    }
+}
+
 fn workloads(suite: &Suite) -> Result<(), Mistake> {
     let mut taken = BTreeSet::new();
     for (index, load) in suite.workloads.iter().enumerate() {
@@ -219,6 +230,9 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         if load.clients == 0 || load.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
             return Err(Mistake::at(steps!["workloads", index, "clients"], message));
+        }
+        if let Some(message) = load.abandon.and_then(|share| abandon_mistake(spec, share)) {
+            return Err(Mistake::at(steps!["workloads", index, "abandon"], message));
         }
         if load.timeout.is_zero() {
             let message = "must be greater than zero";

@@ -45,6 +45,7 @@ pub(super) struct Told {
     began: Duration,
     /// When the client got a reply, or gave up.
     ended: Duration,
+    is_abandoned: bool,
 }
 
 impl Told {
@@ -82,6 +83,7 @@ impl Story {
                 value: operation.argument.clone(),
                 began,
                 ended: operation.ended.map_or(began, Duration::from_nanos),
+is_abandoned: operation.is_abandoned(),
             })
         };
         Story {
@@ -160,6 +162,7 @@ impl Story {
                 f: told.f.clone(),
                 key: told.key.clone(),
                 value: told.value.clone(),
+abandon: told.is_abandoned,
             });
         }
         let seated = (0..).zip(&seats).map(|(client, &(_, node, workload))| PlannedClient {
@@ -180,6 +183,7 @@ impl Story {
         for load in &mut plan.suite.workloads {
             (load.clients, load.placement) = (1, Placement::Any);
             (load.rate, load.arrivals) = (None, None);
+load.abandon = None;
         }
         with_faults(plan, &self.faults)
     }
@@ -235,6 +239,7 @@ mod tests {
             value: Value::Nil,
             began: ms(began),
             ended: ms(ended),
+is_abandoned: false,
         }
     }
 

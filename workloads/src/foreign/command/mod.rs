@@ -67,10 +67,13 @@ impl BrokenClient {
 }
 
 /// Opens connections through a program of the user.
+#[derive(Clone)]
 pub(super) struct CommandConnector {
     program: Arc<Program>,
     datatype: Datatype,
     login: Login,
+    /// Whether each connection has a process group of its own, even if the program can multiplex.
+    is_exclusive: bool,
 }
 
 pub(super) struct CommandClient {
@@ -118,11 +121,21 @@ impl Connector for CommandConnector {
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move { Ok(Box::new(self.open(address, timeout).await?) as Box<dyn Client>) })
     }
+
+    fn for_abandoning(&self) -> Option<Arc<dyn Connector>> {
+        Some(Arc::new(self.exclusive()))
+    }
 }
 
 impl CommandConnector {
     pub(super) fn new(words: &[String], datatype: Datatype, login: Login) -> CommandConnector {
-        CommandConnector { program: Program::of(words), datatype, login }
+        CommandConnector { program: Program::of(words), datatype, login, is_exclusive: false }
+    }
+
+    /// Returns a connector whose clients are killed when they are dropped. Nothing else closes the
+    /// socket of every driver that waits for a reply.
+    pub(super) fn exclusive(&self) -> CommandConnector {
+        CommandConnector { is_exclusive: true, ..self.clone() }
     }
 
     pub(super) async fn open(
@@ -151,10 +164,12 @@ impl CommandConnector {
 
     /// Sends `init` on a new channel. The program's first reply decides whether its process is shared.
     async fn init(&self, node: SocketAddr, timeout: Duration) -> Result<(Channel, Reply), String> {
-        let mode = self.program.mode.lock().await;
+        let private_mode = tokio::sync::Mutex::new(Mode::Unknown);
+        let mode = if self.is_exclusive { &private_mode } else { &self.program.mode };
+        let mode = mode.lock().await;
         let mut channel = match &*mode {
             Mode::Shared(process) => Channel::Shared(process.connection()),
-            _ => Channel::Own(Box::new(Process::start(&self.program.words)?)),
+            _ => Channel::Own(Box::new(Process::start(&self.program.words, self.is_exclusive)?)),
         };
         // Only the first connection keeps the lock, so that later ones start side by side.
         let undecided = matches!(*mode, Mode::Unknown).then_some(mode);

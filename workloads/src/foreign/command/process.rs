@@ -9,6 +9,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use super::message::Reply;
+use crate::process_group::ProcessGroup;
 
 /// How much longer than the timeout of an operation a program may take to answer.
 const GRACE: Duration = Duration::from_secs(5);
@@ -19,6 +20,7 @@ const START_GRACE: Duration = Duration::from_secs(20);
 pub(super) const ENDED: &str = "has exited; see its messages above";
 
 pub(super) struct Process {
+    pub(super) group: Option<ProcessGroup>,
     /// Killed when dropped.
     pub(super) child: Child,
     pub(super) input: ChildStdin,
@@ -28,16 +30,21 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub(super) fn start(words: &[String]) -> Result<Process, String> {
+    /// With `has_own_group`, dropping it also kills its children, such as the client behind `go run`.
+    pub(super) fn start(words: &[String], has_own_group: bool) -> Result<Process, String> {
         let (program, arguments) = words.split_first().ok_or("names no program")?;
         let mut command = Command::new(program);
         command.envs(crate::exported::environment());
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
+        if has_own_group {
+            command.process_group(0);
+        }
         let failed = |error| format!("cannot be started: {error}");
         let (messages, stderr) = Forwarder::start().map_err(failed)?;
         let mut child = command.stderr(stderr).spawn().map_err(failed)?;
         let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
-        Ok(Process { child, input, output: BufReader::new(output).lines(), messages, next_id: 0 })
+        let group = has_own_group.then(|| ProcessGroup::led_by(&child));
+        Ok(Process { group, child, input, output: BufReader::new(output).lines(), messages, next_id: 0 })
     }
 
     pub(super) async fn exchange(

@@ -19,6 +19,7 @@ use tokio::sync::oneshot;
 
 use super::message::Reply;
 use super::process::{ENDED, Process, within_grace};
+use crate::process_group::ProcessGroup;
 
 /// Added to the timeout, so that the history gets the program's own error if it sends one.
 const MARGIN: Duration = Duration::from_millis(250);
@@ -56,6 +57,7 @@ impl Program {
 type Pending = Mutex<Result<BTreeMap<u64, oneshot::Sender<Reply>>, String>>;
 
 pub(super) struct SharedProcess {
+    _group: Option<ProcessGroup>,
     _child: Child,
     requests: mpsc::Sender<Json>,
     pending: Arc<Pending>,
@@ -83,7 +85,8 @@ impl SharedProcess {
         })?;
         let (next_id, next_connection) = (1.into(), 0.into());
         Ok(Arc::new(SharedProcess {
-            _child: process.child,
+            _group: process.group,
+_child: process.child,
             requests,
             pending,
             next_id,

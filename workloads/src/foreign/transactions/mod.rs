@@ -17,6 +17,7 @@ mod redis;
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
@@ -34,6 +35,7 @@ use crate::transactions::micro_op::{self, Action, MicroOp};
 const OVERDRAWN: &str = "insufficient funds";
 
 /// Opens clients that run transactions.
+#[derive(Clone)]
 pub(crate) struct TransactionConnector {
     pub(crate) server: Speaks,
     pub(super) login: Login,
@@ -116,6 +118,11 @@ impl Connector for TransactionConnector {
             }
             tokio::time::timeout(timeout, self.open(address, timeout)).await?
         })
+    }
+
+    fn for_abandoning(&self) -> Option<Arc<dyn Connector>> {
+        let command = Some(self.command.as_ref()?.exclusive());
+        Some(Arc::new(TransactionConnector { command, ..self.clone() }))
     }
 }
 

@@ -46,7 +46,7 @@ const INSERT: &str = "INSERT INTO txn_row VALUES ($1, $2, $3)";
 const ROLE_CHECK_EVERY: Duration = Duration::from_millis(500);
 
 pub(super) struct PostgresSession {
-    client: tokio_postgres::Client,
+    client: postgres::ClosingClient,
     read: Statement,
     write: Statement,
     /// Prepared only if the workload has predicate reads.
