@@ -133,7 +133,7 @@ mod tests {
             f: checker::Function::Read,
             key: key.to_owned(),
             value: checker::Value::Nil,
-abandon: false,
+            abandon: false,
         };
         let said = complaint(|plan| plan.script.push(line(99, "register:1")));
         assert!(said.contains("script[0].client: there is no client 99"), "{said}");

@@ -51,7 +51,12 @@ impl Abandonment {
     }
 
     /// Returns `None` if the client's workload abandons nothing.
-    pub(super) fn for_worker(&self, plan: &Plan, client: &PlannedClient, worker: usize) -> Option<Abandoner> {
+    pub(super) fn for_worker(
+        &self,
+        plan: &Plan,
+        client: &PlannedClient,
+        worker: usize,
+    ) -> Option<Abandoner> {
         let choice = if plan.script.iter().any(|it| it.abandon) {
             let lines = plan.script.iter().filter(|it| it.client == client.client);
             Choice::Scripted(lines.map(|it| it.abandon).collect())
@@ -74,7 +79,9 @@ impl Abandonment {
         for (load, state) in plan.suite.workloads.iter().zip(&self.0) {
             if load.abandon.is_some_and(|share| share > 0.0) && !state.has_abandoned.load(Relaxed) {
                 let keyspace = load.workload.keyspace();
-                recorder.not_checked(&format!("{keyspace}: abandoned updates, because there were none"))?;
+                recorder.not_checked(&format!(
+                    "{keyspace}: abandoned updates, because there were none"
+                ))?;
             }
         }
         Ok(())
@@ -104,7 +111,11 @@ impl Abandoner {
     }
 
     /// Carries out `invocation`. Returns `None` if it is abandoned, and the caller must drop `client`.
-    pub(super) async fn invoke(&mut self, client: &mut dyn Client, invocation: &Invocation) -> io::Result<Option<Completion>> {
+    pub(super) async fn invoke(
+        &mut self,
+        client: &mut dyn Client,
+        invocation: &Invocation,
+    ) -> io::Result<Option<Completion>> {
         let Invocation { f, value, .. } = invocation;
         let is_update = OperationKind::of(f, value) != Some(OperationKind::Read);
         let latency = Duration::from_nanos(self.workload.latency_nanos.load(Relaxed));

@@ -80,8 +80,8 @@ impl Seat {
             client,
             broken,
             paused: None,
-abandoner: None,
-is_for_abandoning: false,
+            abandoner: None,
+            is_for_abandoning: false,
         }
     }
 

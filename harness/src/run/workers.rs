@@ -116,7 +116,11 @@ impl Workers {
 
 /// Returns the seat of each worker. Programs of the user are started here, before the timeline:
 /// they may need seconds, and the first faults would meet no operation.
-pub(super) async fn take_seats(plan: &Plan, clients: &Clients, abandonment: &Abandonment) -> Vec<Seat> {
+pub(super) async fn take_seats(
+    plan: &Plan,
+    clients: &Clients,
+    abandonment: &Abandonment,
+) -> Vec<Seat> {
     let numbered =
         plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();
     let seats = numbered.map(|(number, client)| {

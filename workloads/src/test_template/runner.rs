@@ -19,7 +19,6 @@ use tokio::time::{sleep, timeout};
 use super::containers::{Container, Manifest};
 use super::program::{EXEC_ERROR, End, POLL_INTERVAL, Program};
 use super::replies::await_reply;
-use crate::process_group::ProcessGroup;
 use super::{
     ANYTIME, FINALLY, FIRST, PARALLEL, QuietRequests, SERIAL, SINGLETON, TestTemplateOptions,
 };
@@ -27,6 +26,7 @@ use crate::antithesis::{AssertionLog, Assertions, OUTPUT_VARIABLE};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::foreign::command::BrokenClient;
 use crate::generator::Invocation;
+use crate::process_group::ProcessGroup;
 
 /// The output of so many failures of each program is kept.
 const OUTPUTS_MAX: usize = 20;

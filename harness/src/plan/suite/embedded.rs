@@ -106,6 +106,8 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
     "garage-modes"
     "minio"
     "minio-restart"
+    "minio-abandoned-put"
+    "minio-completed-put"
     "minio-power-loss"
 );
 

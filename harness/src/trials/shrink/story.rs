@@ -83,7 +83,7 @@ impl Story {
                 value: operation.argument.clone(),
                 began,
                 ended: operation.ended.map_or(began, Duration::from_nanos),
-is_abandoned: operation.is_abandoned(),
+                is_abandoned: operation.is_abandoned(),
             })
         };
         Story {
@@ -162,7 +162,7 @@ is_abandoned: operation.is_abandoned(),
                 f: told.f.clone(),
                 key: told.key.clone(),
                 value: told.value.clone(),
-abandon: told.is_abandoned,
+                abandon: told.is_abandoned,
             });
         }
         let seated = (0..).zip(&seats).map(|(client, &(_, node, workload))| PlannedClient {
@@ -183,7 +183,7 @@ abandon: told.is_abandoned,
         for load in &mut plan.suite.workloads {
             (load.clients, load.placement) = (1, Placement::Any);
             (load.rate, load.arrivals) = (None, None);
-load.abandon = None;
+            load.abandon = None;
         }
         with_faults(plan, &self.faults)
     }
@@ -239,7 +239,7 @@ mod tests {
             value: Value::Nil,
             began: ms(began),
             ended: ms(ended),
-is_abandoned: false,
+            is_abandoned: false,
         }
     }
 

@@ -44,7 +44,14 @@ impl Process {
         let mut child = command.stderr(stderr).spawn().map_err(failed)?;
         let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
         let group = has_own_group.then(|| ProcessGroup::led_by(&child));
-        Ok(Process { group, child, input, output: BufReader::new(output).lines(), messages, next_id: 0 })
+        Ok(Process {
+            group,
+            child,
+            input,
+            output: BufReader::new(output).lines(),
+            messages,
+            next_id: 0,
+        })
     }
 
     pub(super) async fn exchange(

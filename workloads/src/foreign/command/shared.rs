@@ -86,7 +86,7 @@ impl SharedProcess {
         let (next_id, next_connection) = (1.into(), 0.into());
         Ok(Arc::new(SharedProcess {
             _group: process.group,
-_child: process.child,
+            _child: process.child,
             requests,
             pending,
             next_id,
