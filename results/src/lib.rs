@@ -41,6 +41,8 @@ mod timeline;
 
 pub use bundle::{Bundle, CrashBundle};
 pub use compat::*;
+#[doc(hidden)]
+pub use counterexample::context::KeyContext;
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
 pub use latency::quantiles::{Quantiles, median, quantile};
 pub use report::annotation::{Annotation, Severity};

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::groups::fingerprint;
 use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
 use crate::known::KnownOutcome;
-use crate::report::verdict_text::findings_text;
+use crate::counterexample::context::KeyContext;
+use crate::report::verdict_text::{AS_JSON, in_full};
 use crate::run::exercised::Exercised;
 use crate::run::summary::Summary;
 use crate::text::plain::{Style, shorten};
@@ -90,7 +91,7 @@ impl Run {
     pub fn explain(&mut self, summary: &Summary, findings: &[Finding]) {
         self.scope = Scope::of(summary, findings);
         self.exercised.clone_from(&summary.exercised);
-        self.describe(findings, &summary.faults);
+        self.describe(findings, &summary.faults, &summary.contexts);
         if summary.run.interrupted {
             self.message = shorten(&wording::meaning_of_run(summary, findings), MESSAGE_CHARS);
             if summary.verdict != Verdict::Invalid {
@@ -104,7 +105,7 @@ impl Run {
     /// Sets the scope, the message and the details from findings that belong to no run.
     pub fn explain_findings(&mut self, findings: &[Finding]) {
         self.scope = Scope::of_findings(findings);
-        self.describe(findings, &[]);
+        self.describe(findings, &[], &[]);
     }
 
     /// Applies the suite's known failures to an [explained](Run::explain) run: only what they do not list fails it.
@@ -114,7 +115,7 @@ impl Run {
             && known.occurred().next().is_some()
         {
             self.status = known.conclusion.into();
-            self.describe(&known.unlisted(findings), &summary.faults);
+            self.describe(&known.unlisted(findings), &summary.faults, &summary.contexts);
             if summary.run.interrupted && self.status != Status::Invalid {
                 self.status = Status::CutShort;
                 self.message = "The run was interrupted after only known failures.".into();
@@ -134,7 +135,7 @@ impl Run {
     }
 
     /// Sets the message, the details and the fingerprint from the worst of `findings`.
-    fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow]) {
+    fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) {
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
         if verdict == Verdict::Valid {
             self.message.clear();
@@ -143,14 +144,13 @@ impl Run {
             return;
         }
         let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
-        let mut message = wording::meaning(verdict, findings, faults);
+        let mut message = wording::meaning(verdict, findings, faults) + &wording::extent(findings, faults, contexts);
         if let Some(first) = worst.first().filter(|it| it.anomalies.is_empty()) {
             message = format!("{message} {}: {}", wording::checker(first), first.summary);
         }
-        let text = findings_text(&worst, faults, Style::PLAIN);
-        let below_headline = text.split_once("\n\n").map_or("", |(_, rest)| rest);
+        let text = in_full(&worst, faults, contexts, AS_JSON, Style::PLAIN);
         self.message = shorten(&message, MESSAGE_CHARS);
-        self.details = shorten(below_headline.trim_end(), DETAILS_CHARS);
+        self.details = shorten(text.trim_end(), DETAILS_CHARS);
         self.fingerprint = Some(fingerprint(&worst));
     }
 

@@ -31,7 +31,7 @@ pub(super) fn render(
     ];
     parts.extend(events.servers.iter().map(|it| fenced_as("text", it)));
     for found in Selection::of(findings, &summary.faults, 1).shown {
-        parts.push(anomaly_section(&found, &summary.faults).trim().to_owned());
+        parts.push(anomaly_section(&found, summary).trim().to_owned());
         let Some(window) = events.window_of(found.anomaly) else { continue };
         let excerpt = events.excerpt(found.anomaly, window, EVENTS_MAX).events;
         let lines: Vec<_> =

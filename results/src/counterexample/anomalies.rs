@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Anomaly, FaultWindow, Finding};
+use checker::{Anomaly, Crashes, FaultWindow, Finding};
 
 use crate::run::windows::true_end;
 
@@ -113,7 +113,9 @@ fn in_turn(all: Vec<Found<'_>>) -> Vec<Found<'_>> {
     let mut counts = BTreeMap::new();
     let mut turns: Vec<(usize, Found<'_>)> = Vec::new();
     for found in all {
-        let turn = counts.entry(&found.anomaly.name).or_insert(0_usize);
+        // Crashes with different causes are different bugs.
+        let cause = Crashes::signature(&found.anomaly.because);
+        let turn = counts.entry((&found.anomaly.name, cause)).or_insert(0_usize);
         *turn += 1;
         turns.push((*turn, found));
     }

@@ -5,6 +5,7 @@
 
 use checker::{Anomaly, Function, Operation, Value};
 
+use super::context::MISSED_UPDATES;
 use super::meanings::meaning;
 use crate::text::{display_name, printable, quantity, wording};
 
@@ -18,7 +19,7 @@ pub(crate) fn headline(anomaly: &Anomaly) -> String {
 
 /// Returns `None` unless the operations themselves show which update the read missed.
 fn missed_update(anomaly: &Anomaly) -> Option<String> {
-    if !["stale read", "lost acknowledged write", "lost element"].contains(&&*anomaly.name) {
+    if !MISSED_UPDATES.contains(&&*anomaly.name) {
         return None;
     }
     let witness = &anomaly.witness;

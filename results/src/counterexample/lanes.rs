@@ -3,8 +3,9 @@
 //! Bars are HTML elements with relative positions, so that their labels stay legible on a phone.
 
 use askama::Template;
-use checker::{Anomaly, Function, Outcome};
+use checker::{Anomaly, Function, Operation, Outcome};
 
+use super::context::KeyContext;
 use super::transaction;
 use super::witness::Layout;
 use crate::events::{RunEvents, Span, StoreEvent, Track, Window, moments, seconds};
@@ -70,7 +71,10 @@ impl Lanes {
             hidden += keep_nearest(&mut spans, &anchors, STORE_EVENTS_MAX - actions.len());
             actions.append(&mut spans);
         }
-        actions.extend(operation_spans(anomaly));
+        actions.extend(Layout::of(anomaly).rows.iter().map(|it| operation_span(it.name, it.operation)));
+        for (role, operation) in run.context_of(anomaly).iter().flat_map(KeyContext::additions) {
+            actions.push(operation_span(&format!("{role}:"), operation));
+        }
         actions.sort_by_key(|it| it.window.from);
         let mut lanes = Lanes::new(&run.nodes(), actions, &anchors, window, run);
         lanes.note_omission("Events of this key and of gossip that are not drawn", hidden);
@@ -144,11 +148,9 @@ fn event_span(event: &StoreEvent) -> Span {
     }
 }
 
-fn operation_spans(anomaly: &Anomaly) -> Vec<Span> {
-    let span = |row: &super::witness::Row<'_>| {
-        let operation = row.operation;
+fn operation_span(name: &str, operation: &Operation) -> Span {
         let is_read = operation.f == Function::ReadReplica || transaction::is_read_only(operation);
-        let end = row.to.and(operation.ended).map_or(i64::MAX, u64::cast_signed);
+        let end = operation.ended.filter(|_| operation.outcome != Outcome::Info).map_or(i64::MAX, u64::cast_signed);
         Span {
             node: operation.node.clone().unwrap_or_default(),
             track: Track::Operation,
@@ -158,13 +160,11 @@ fn operation_spans(anomaly: &Anomaly) -> Vec<Span> {
                 Outcome::Info | Outcome::Fail => "unconfirmed",
             },
             label: printable::one_line(
-                format!("{} {}", row.name, wording::operation(operation)).trim(),
+                format!("{name} {}", wording::operation(operation)).trim(),
                 40,
             ),
             window: Window { from: operation.began.cast_signed(), to: end },
         }
-    };
-    Layout::of(anomaly).rows.iter().map(span).collect()
 }
 
 impl Lane {

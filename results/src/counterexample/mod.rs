@@ -1,6 +1,7 @@
 //! Selects and lays out the counterexamples of a verdict, for all report formats.
 
 pub(crate) mod anomalies;
+pub(crate) mod context;
 pub(crate) mod cycle;
 pub(crate) mod excerpt;
 pub(crate) mod headline;

@@ -9,6 +9,7 @@ use super::{
     Event, EventKind, RequestTrace, RunEvents, SECOND, StoreEvent, Window, message_shape, sort,
 };
 use crate::counterexample::anomalies::Selection;
+use crate::counterexample::context::KeyContext;
 use crate::counterexample::witness::{SHOWN, named};
 use crate::text::wording;
 
@@ -51,12 +52,20 @@ impl RunEvents<'_> {
 
     /// Returns the time around a counterexample or crash, or `None` if the anomaly has no time.
     pub(crate) fn window_of(&self, anomaly: &Anomaly) -> Option<Window> {
-        let times = moments(anomaly);
+        let mut times = moments(anomaly);
+        if let Some(context) = self.context_of(anomaly) {
+            times.extend(context.additions().iter().map(|(_, it)| it.began.cast_signed()));
+            times.sort_unstable();
+        }
         let (first, last) = match times[..] {
             [] => self.crash_time(anomaly).map(|time| (time - SECOND, time))?,
             _ => (times[0], times[times.len() - 1]),
         };
         Some(Window { from: first - SECOND / 2, to: last + SECOND / 4 })
+    }
+
+    pub(crate) fn context_of(&self, anomaly: &Anomaly) -> Option<KeyContext> {
+        KeyContext::of(anomaly, self.history)
     }
 
     fn crash_time(&self, anomaly: &Anomaly) -> Option<i64> {
@@ -67,6 +76,9 @@ impl RunEvents<'_> {
     pub(crate) fn excerpt(&self, anomaly: &Anomaly, window: Window, count: usize) -> Excerpt {
         let mut anchors = moments(anomaly);
         anchors.extend(self.crash_time(anomaly));
+        let context = self.context_of(anomaly);
+        let additions = context.as_ref().map(KeyContext::additions).unwrap_or_default();
+        anchors.extend(additions.iter().filter_map(|(_, it)| it.ended).map(u64::cast_signed));
         // The lines of one burst have the same distance, so a stack trace keeps its first lines.
         let distance =
             |it: &Event| anchors.iter().map(|at| at.abs_diff(it.time) / 250_000_000).min();
@@ -98,7 +110,7 @@ impl RunEvents<'_> {
         let is_complete = ranked.len() <= count;
         let in_file_order = ranked.into_iter().take(count).sorted_by_key(|((.., index), _)| *index);
         let mut events: Vec<Event> = in_file_order.map(|(_, event)| event).collect();
-        for (name, operation) in named(anomaly).into_iter().take(SHOWN) {
+        for (name, operation) in named(anomaly).into_iter().take(SHOWN).chain(additions) {
             add_operation(&mut events, name, operation, self.request_trace(operation));
         }
         sort(&mut events);
@@ -111,7 +123,11 @@ impl RunEvents<'_> {
         filter: &'a Filter,
     ) -> (Window, Vec<(&'a str, &'a Operation)>) {
         let mut window = filter.counterexample.as_ref().and_then(|it| self.window_of(it));
-        let witness = filter.counterexample.as_ref().map(named).unwrap_or_default();
+        let context = filter.counterexample.as_ref().and_then(|it| self.context_of(it));
+        let mut witness = filter.counterexample.as_ref().map(named).unwrap_or_default();
+        for addition in context.iter().flat_map(KeyContext::additions) {
+            witness.push(addition);
+        }
         let mut operations = Vec::new();
         for operation in self.history.operations() {
             let name = witness

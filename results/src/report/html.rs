@@ -12,6 +12,7 @@ use itertools::Itertools as _;
 use crate::RunDirectory;
 use crate::chart::{self, Overview, Run, Shape, kind_class};
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
+use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle};
 use crate::counterexample::excerpt::LogExcerpt;
 use crate::counterexample::headline::headline;
@@ -78,6 +79,7 @@ struct AnomalyView {
     headline: String,
     checker: String,
     because: String,
+    context: Option<KeyContext>,
     cycle: Option<CycleView>,
     has_transactions: bool,
     lanes: Option<Lanes>,
@@ -200,6 +202,7 @@ fn anomaly_view(
         headline: headline(anomaly),
         checker: wording::checkers(&found.by),
         because: because(anomaly, run.faults),
+        context: events.context_of(anomaly),
         cycle: cycle.as_ref().map(cycle_view),
         has_transactions: cycle.is_some() || layout.rows.iter().any(|row| row.words().is_some()),
         may: layout.rows.iter().any(|row| row.operation.outcome == Outcome::Info),

@@ -8,6 +8,7 @@ use std::fmt::Write as _;
 use checker::{Anomaly, FaultWindow, Finding};
 
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
+use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle};
 use crate::counterexample::headline::headline;
 use crate::counterexample::levels::{self, LevelTable};
@@ -44,7 +45,7 @@ pub fn markdown(summary: &Summary, findings: &[Finding]) -> String {
     text.extend(LevelTable::all(findings).iter().map(levels_section));
     let Selection { shown, more } = Selection::of(findings, &summary.faults, ON_A_PAGE);
     for found in &shown {
-        text.push_str(&anomaly_section(found, &summary.faults));
+        text.push_str(&anomaly_section(found, summary));
     }
     if !more.is_empty() {
         let more = escape(&wording::more_anomalies(&more, "findings.json"));
@@ -91,15 +92,22 @@ fn levels_section(table: &LevelTable) -> String {
     format!("\n### Isolation levels\n\nChecked by {by}. {legend}\n\n{table}")
 }
 
-pub(crate) fn anomaly_section(found: &Found<'_>, faults: &[FaultWindow]) -> String {
+pub(crate) fn anomaly_section(found: &Found<'_>, summary: &Summary) -> String {
+    let faults = &summary.faults;
     let anomaly = found.anomaly;
     let (name, by) = (escape(&wording::anomaly(anomaly)), escape(&wording::checkers(&found.by)));
     let head = format!("\n### {name}\n\n**{}** Found by {by}.\n", escape(&headline(anomaly)));
     let table = witness_table(anomaly);
-    match Cycle::of(anomaly) {
+    let proof = match Cycle::of(anomaly) {
         Some(cycle) => head + &table + &edge_list(&cycle, &cycle::conclusion(anomaly, faults)),
         None => format!("{head}{table}\n{}\n", escape(&wording::because(anomaly, faults))),
-    }
+    };
+    proof + &KeyContext::find(&summary.contexts, anomaly).map(context_section).unwrap_or_default()
+}
+
+fn context_section(context: &KeyContext) -> String {
+    let table = context.table().map(|it| format!("\n#### {}\n\n{}", escape(&context.heading()), it.markdown()));
+    format!("{}\n{}\n", table.unwrap_or_default(), escape(&context.explanation()))
 }
 
 /// Renders the edges of a cycle as a list after an empty line, and then `conclusion`.

@@ -22,6 +22,7 @@ use std::path::Path;
 use checker::{Anomaly, FaultWindow, Finding, Verdict};
 
 use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
+use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle, Edge};
 use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
@@ -34,6 +35,9 @@ use crate::text::plain::{Style, fill, replace_control_characters, shorten};
 use crate::text::{quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
+
+/// Where further anomalies are, without a run directory.
+pub(crate) const AS_JSON: &str = "the findings as JSON";
 
 /// Checkers whose result is their figures, and not their verdict.
 pub(super) const MEASUREMENTS: [&str; 3] = ["service", "staleness", "starvation"];
@@ -51,7 +55,7 @@ pub fn verdict_text(
     report_path: &Path,
     style: Style,
 ) -> String {
-    let body = in_full(findings, &summary.faults, "findings.json", style);
+    let body = in_full(findings, &summary.faults, &summary.contexts, "findings.json", style);
     run_text(summary, findings, &body, report_path, style)
 }
 
@@ -84,7 +88,7 @@ pub fn brief_verdict_text(
         let line = style.wrap("  Valid    ", &paragraph(&line));
         body += &line.replacen("Valid", &style.verdict(Verdict::Valid, "Valid"), 1);
     }
-    body += &in_full(&detailed, &summary.faults, "findings.json", style);
+    body += &in_full(&detailed, &summary.faults, &summary.contexts, "findings.json", style);
     run_text(summary, findings, &body, report_path, style)
 }
 
@@ -167,7 +171,7 @@ fn limits(summary: &Summary, style: Style) -> String {
 pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style) -> String {
     let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict));
     headline(verdict, &wording::meaning(verdict, findings, faults), style)
-        + &in_full(findings, faults, "the findings as JSON", style)
+        + &in_full(findings, faults, &[], AS_JSON, style)
 }
 
 fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
@@ -179,7 +183,7 @@ fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
 
 /// Renders a line for each finding, the isolation levels, then the first anomalies with their witnesses. `place` says
 /// where the others are.
-fn in_full(findings: &[Finding], faults: &[FaultWindow], place: &str, style: Style) -> String {
+pub(crate) fn in_full(findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext], place: &str, style: Style) -> String {
     let mut text = one_line_each(findings, style);
     for levels in LevelTable::all(findings) {
         text.push('\n');
@@ -189,6 +193,7 @@ fn in_full(findings: &[Finding], faults: &[FaultWindow], place: &str, style: Sty
     for found in &shown {
         text.push('\n');
         text.push_str(&anomaly_text(found, faults, place, style));
+text.extend(KeyContext::find(contexts, found.anomaly).map(|it| context_text(it, style)));
     }
     if !more.is_empty() {
         text.push('\n');
@@ -253,6 +258,18 @@ fn anomaly_text(found: &Found<'_>, faults: &[FaultWindow], place: &str, style: S
         None => style.wrap("  ", &paragraph(&wording::because(anomaly, faults))),
     };
     format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
+}
+
+fn context_text(context: &KeyContext, style: Style) -> String {
+    let mut text = "\n".to_owned();
+    if let Some(table) = context.table() {
+        writeln!(text, "  {}\n", style.bold(&context.heading())).expect(IN_MEMORY);
+        for line in table.text().lines() {
+            writeln!(text, "  {line}").expect(IN_MEMORY);
+        }
+        text.push('\n');
+    }
+    text + &style.wrap("  ", &paragraph(&context.explanation()))
 }
 
 /// Renders a line for each edge of a cycle, and then `conclusion`.

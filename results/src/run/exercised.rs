@@ -22,6 +22,9 @@ pub struct Exercised {
     pub sent_during_faults: u64,
     /// Those of them that succeeded before all faults were healed.
     pub ok_during_faults: u64,
+    /// Updates that clients abandoned on purpose.
+    #[serde(default, skip_serializing_if = "super::summary::is_zero")]
+    pub abandoned: u64,
     /// False if test programs or an application chose the nodes, or no operation was recorded. The lists of nodes
     /// are then empty.
     pub traffic_observed: bool,
@@ -45,6 +48,7 @@ impl Exercised {
         let mut has_served = BTreeMap::<Option<&str>, bool>::new();
         for operation in history.operations().iter().filter(|it| it.began < end) {
             *has_served.entry(operation.node.as_deref()).or_default() |= operation.is_ok();
+            exercised.abandoned += u64::from(operation.is_abandoned());
             let next = periods.get(periods.partition_point(|it| it.end <= operation.began));
             if let Some(period) = next.filter(|it| it.contains(&operation.began)) {
                 let is_in_time = operation.ended.is_some_and(|ended| ended <= period.end);
@@ -74,6 +78,7 @@ impl Exercised {
         self.traffic_observed &= other.traffic_observed;
         self.sent_during_faults += other.sent_during_faults;
         self.ok_during_faults += other.ok_during_faults;
+        self.abandoned += other.abandoned;
         let got_traffic = |node: &mut String| !other.nodes_without_traffic.contains(node);
         self.nodes_without_success.extend(self.nodes_without_traffic.extract_if(.., got_traffic));
         let unserving = [other.nodes_without_traffic, other.nodes_without_success].concat();
@@ -109,6 +114,9 @@ impl fmt::Display for Exercised {
             None => {}
             Some(0) => f.write_str("no leader change · ")?,
             Some(changes) => write!(f, "{} · ", counted(changes, "leader change"))?,
+        }
+        if self.abandoned > 0 {
+            write!(f, "{} · ", counted(self.abandoned, "abandoned update"))?;
         }
         if self.sent_during_faults == 0 {
             f.write_str("no operations during faults")?;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Verdict};
 use serde::{Deserialize, Serialize};
 
+use crate::counterexample::context::KeyContext;
 use crate::known::KnownOutcome;
 use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
@@ -53,6 +54,9 @@ pub struct Summary {
     /// Which of the suite's known failures occurred. `None` if it lists none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known: Option<KnownOutcome>,
+    /// What led to the counterexamples that reports show.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub contexts: Vec<KeyContext>,
 }
 
 /// Numbers of operations by outcome.
@@ -115,7 +119,7 @@ pub struct FunctionSummary {
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_zero(number: &u64) -> bool {
+pub(super) fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
@@ -163,6 +167,7 @@ impl Summary {
             not_checked: not_checked::list(history),
             exercised: Some(Exercised::of(&info.nodes, history)),
             known: None,
+contexts: KeyContext::all(findings, &history.faults(), history),
         }
     }
 

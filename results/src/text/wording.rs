@@ -5,8 +5,10 @@
 //! ```
 
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
+use itertools::Itertools as _;
 
-use crate::counterexample::anomalies::{self, Selection};
+use crate::counterexample::anomalies::{self, ON_A_TERMINAL, Selection};
+use crate::counterexample::context::KeyContext;
 use crate::counterexample::transaction;
 use crate::run::summary::{Counts, Summary};
 use crate::text::display_name;
@@ -61,6 +63,7 @@ pub(crate) fn reply(operation: &Operation) -> String {
         }
         Outcome::Ok(_) => "ok".to_owned(),
         Outcome::Fail => "fail".to_owned(),
+        Outcome::Info if operation.is_abandoned() => "abandoned".to_owned(),
         Outcome::Info => "info".to_owned(),
     }
 }
@@ -88,12 +91,20 @@ pub(crate) fn verdict(verdict: Verdict) -> &'static str {
 
 /// Returns a sentence that explains the verdict of a run.
 pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String {
-    let meaning = meaning(summary.verdict, findings, &summary.faults);
+    let meaning = meaning(summary.verdict, findings, &summary.faults) + &extent(findings, &summary.faults, &summary.contexts);
     match (summary.run.interrupted, summary.verdict) {
         (false, _) => meaning,
         (true, Verdict::Invalid) => format!("{meaning} The run was interrupted."),
         (true, _) => "The run was interrupted. No violation was found up to that point.".to_owned(),
     }
+}
+
+/// Says after a space where the update of one of the first anomalies is missing, if that is known.
+pub(crate) fn extent(findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) -> String {
+    let shown = Selection::of(findings, faults, ON_A_TERMINAL).shown;
+    let contexts = shown.iter().filter_map(|it| KeyContext::find(contexts, it.anomaly));
+    let worst_first = contexts.sorted_by_key(|it| !it.is_gone_everywhere()).find_map(KeyContext::headline);
+    worst_first.map(|it| format!(" {it}")).unwrap_or_default()
 }
 
 /// Returns a sentence that explains the verdict. If it is invalid, the sentence names the first anomalies.

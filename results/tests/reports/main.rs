@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod batches;
 #[cfg(test)]
+mod contexts;
+#[cfg(test)]
 mod events;
 #[cfg(test)]
 mod exercised;
