@@ -1,5 +1,6 @@
 //! Tests the built-in clients of external targets against scripted servers.
 
+mod abandon;
 mod nats;
 mod postgres;
 mod redis;

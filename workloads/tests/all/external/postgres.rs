@@ -14,7 +14,7 @@ fn frame(tag: u8, body: &[u8]) -> Vec<u8> {
 }
 
 /// Serves one connection as a primary that answers an `INSERT` with `result`.
-async fn serve(listener: TcpListener, result: Vec<u8>) -> io::Result<()> {
+pub(super) async fn serve(listener: TcpListener, result: Vec<u8>) -> io::Result<()> {
     const STARTUP: u8 = 0;
     // The query for the server's role has a `bool` and two `bigint` columns: false, null, null.
     let column = |oid: u8| [&b"c\0"[..], &[0; 9], &[oid], &[0; 8]].concat();

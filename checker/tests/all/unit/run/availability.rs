@@ -308,3 +308,16 @@ fn the_majority_that_counts_is_that_of_the_keys_own_replicas() {
     script.replicas("k:1", &ALL);
     assert_eq!(script.majority().0, Verdict::Valid, "n1 and n2 are two of three");
 }
+
+#[test]
+fn abandoned_writes_do_not_count_as_unanswered() {
+    let mut script = available();
+    for step in 0..200 {
+        script.write(1700 + 10 * step, 1, "n1", "k:1", "info");
+    }
+    assert_eq!(script.total().0, Verdict::Invalid);
+    for (_, line) in script.lines.iter_mut().filter(|(_, line)| line.contains("\"info\"")) {
+        *line = line.replace("\"x\"", &format!("{:?}", checker::Operation::ABANDONED));
+    }
+    assert_eq!(script.total().0, Verdict::Valid);
+}

@@ -1,5 +1,6 @@
 //! Tests roles, and the faults that YAML targets configure.
 
+mod abandon;
 mod client_partitions;
 mod clocks;
 mod commands;

@@ -1,0 +1,72 @@
+//! Tests abandoned updates, from the suite's key to the report and the shrunk plan.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::{assert_has, assert_refused, history, yaml};
+use crate::require;
+use crate::workspace::{Workspace, project};
+
+/// The client multiplexes, and is the child of a shell. Neither may keep its connection open.
+fn suite(option: &str) -> Value {
+    let target = json!({
+        "start": ["python3", "uploads.py", "{{ip}}", "{{port}}", option],
+        "client": { "command": ["sh", "-c", "python3 client.py; exit"] },
+    });
+    json!({
+        "suite": "test",
+        "cluster": { "nodes": 1, "target": target },
+        "workloads": yaml("[{ workload: { register: { keys: 1 } }, clients: 1, timeout: 1m, abandon: 0.5 }]"),
+        "phases": yaml("{ warm-up: 200ms, faults: 6s, recovery: 500ms, quiesce: 1s }"),
+    })
+}
+
+fn run(suite: &Value, code: i32) -> Workspace {
+    require::target(&["python3"]);
+    let workspace = Workspace::new();
+    for (folder, file) in [
+        ("harness/tests/system/faults/yaml_targets", "uploads.py"),
+        ("harness/templates/init", "client.py"),
+        ("harness/src/targets/yaml/built-in/clients", "adapter.py"),
+    ] {
+        fs::copy(project(folder).join(file), workspace.path(file)).unwrap();
+    }
+    workspace.write("suite.yaml", &suite.to_string());
+    workspace.schism("run suite.yaml --seed 1", code);
+    workspace
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_cleanup_that_removes_the_old_value_is_found_named_and_shrunk() {
+    let run = run(&suite("--in-place"), 1);
+    assert_has(&run.schism("logs runs/test/latest --counterexample", 0).out, "→ abandoned");
+    run.schism("shrink runs/test/latest --times 1 --time-limit 10m", 0);
+    assert_has(&run.read("runs/test/latest/smallest.yaml"), "abandon: true");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_cleanup_that_keeps_the_old_value_is_valid() {
+    let run = run(&suite("--correct"), 0);
+    assert_has(&history(&run), "abandoned by the client");
+    assert_has(&run.read("runs/test/latest/report.md"), " abandoned update");
+}
+
+#[test]
+fn a_run_that_abandons_nothing_misses_the_bug_and_says_so() {
+    let mut suite = suite("--in-place");
+    suite["workloads"][0]["abandon"] = json!(1e-9);
+    suite["phases"]["faults"] = json!("1s");
+    assert_has(&history(&run(&suite, 0)), "abandoned updates, because there were none");
+}
+
+#[test]
+fn a_share_above_one_and_locks_are_refused() {
+    let mut suite = suite("--correct");
+    suite["workloads"][0]["workload"] = yaml("lock: {}");
+    assert_refused(&suite, "does not work with locks");
+    suite["workloads"][0]["abandon"] = json!(5);
+    assert_refused(&suite, "must be from 0 to 1");
+}
