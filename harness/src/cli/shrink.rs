@@ -18,6 +18,8 @@ use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 
 const HOW: &str = "\
+The whole plan is replayed first, and no plan is saved unless it has failed.
+
 Each candidate is run several times, and must show the same anomaly in most of these runs. The
 result is a plan without random choices. Use it as a regression test: `schism replay` exits with 1
 until the bug is fixed, and then with 0, or with 2 if the server now refuses its reads or writes.";
@@ -31,9 +33,9 @@ pub(crate) struct ShrinkArguments {
     /// Keep an anomaly of this checker; if omitted, of the one that the suite expects, or the first found
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
-    /// Time after which to stop, such as 90s or 10m; a number alone is seconds
-    #[arg(long, visible_alias = "budget", value_name = "DURATION", default_value = "120", value_parser = budget)]
-    time_limit: Duration,
+    /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
+    #[arg(long, visible_alias = "budget", value_name = "DURATION", value_parser = budget)]
+    time_limit: Option<Duration>,
     /// Runs of each candidate; more than half must show the anomaly
     #[arg(long, visible_alias = "tries", value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     times: u8,
@@ -72,16 +74,20 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
     let out = reproduction.resolve(&out)?;
     let _entered = reproduction.enter()?;
+    let plan = reproduction.plan()?;
+    let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
     let begun = Instant::now();
     let how = Shrink {
         tries: arguments.times.into(),
-        deadline: begun + arguments.time_limit,
+        was_replayed: false,
+        crash: None,
+        deadline: begun + arguments.time_limit.unwrap_or(default_limit),
         scratch: trials::home(&out.with_file_name("shrinking")),
         out: out.clone(),
         executor: Execution::default().executor(arguments.tier)?,
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
-    let smallest = how.carry_out(reproduction.plan()?, &directory, wanted, &print_error);
+    let smallest = how.carry_out(plan, &directory, wanted, &print_error);
     let Smallest { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;

@@ -68,6 +68,12 @@ impl Outcome {
         kinds(&self.findings).contains(kind)
     }
 
+    /// Returns whether a node crashed with this [signature](checker::Crashes::signature).
+    pub(crate) fn has_crash(&self, signature: &str) -> bool {
+        let mut anomalies = self.findings.iter().flat_map(|it| &it.anomalies);
+        anomalies.any(|it| checker::Crashes::signature(&it.because).as_deref() == Some(signature))
+    }
+
     /// Returns the anomalies found by the checker `name`.
     pub(crate) fn anomalies_of(&self, name: &str) -> &[Anomaly] {
         let objects = |it: &&Finding| it.checker == name && it.verdict == Verdict::Invalid;

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::groups::fingerprint;
 use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
-use crate::known::KnownOutcome;
 use crate::counterexample::context::KeyContext;
+use crate::known::KnownOutcome;
 use crate::report::verdict_text::{AS_JSON, in_full};
 use crate::run::exercised::Exercised;
 use crate::run::summary::Summary;
@@ -144,7 +144,8 @@ impl Run {
             return;
         }
         let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
-        let mut message = wording::meaning(verdict, findings, faults) + &wording::extent(findings, faults, contexts);
+        let mut message = wording::meaning(verdict, findings, faults)
+            + &wording::extent(findings, faults, contexts);
         if let Some(first) = worst.first().filter(|it| it.anomalies.is_empty()) {
             message = format!("{message} {}: {}", wording::checker(first), first.summary);
         }

@@ -57,10 +57,11 @@ impl Bundle {
         let smallest = Bundle::smallest_of(run);
         if smallest.exists() {
             plans.push((SMALLEST, plan::read_portable(&smallest, &mut inputs)?));
+            // Earlier releases also saved a plan that had never failed.
+            plans.pop_if(|(_, text)| text.starts_with("# 0 of"));
         }
         let findings: Vec<_> = load(&run.findings())?;
-        let recommended =
-            plans.iter().rfind(|(_, text)| !text.starts_with("# 0 of")).unwrap_or(&plans[0]);
+        let recommended = &plans[plans.len() - 1];
         let report =
             bug_report::render(&summary, &findings, &events, recommended, &inputs.requirements);
         let mut bundle = Bundle::new(summary.run.started, includes);

@@ -71,7 +71,9 @@ impl Lanes {
             hidden += keep_nearest(&mut spans, &anchors, STORE_EVENTS_MAX - actions.len());
             actions.append(&mut spans);
         }
-        actions.extend(Layout::of(anomaly).rows.iter().map(|it| operation_span(it.name, it.operation)));
+        actions.extend(
+            Layout::of(anomaly).rows.iter().map(|it| operation_span(it.name, it.operation)),
+        );
         for (role, operation) in run.context_of(anomaly).iter().flat_map(KeyContext::additions) {
             actions.push(operation_span(&format!("{role}:"), operation));
         }
@@ -149,22 +151,22 @@ fn event_span(event: &StoreEvent) -> Span {
 }
 
 fn operation_span(name: &str, operation: &Operation) -> Span {
-        let is_read = operation.f == Function::ReadReplica || transaction::is_read_only(operation);
-        let end = operation.ended.filter(|_| operation.outcome != Outcome::Info).map_or(i64::MAX, u64::cast_signed);
-        Span {
-            node: operation.node.clone().unwrap_or_default(),
-            track: Track::Operation,
-            class: match operation.outcome {
-                Outcome::Ok(_) if is_read => "read",
-                Outcome::Ok(_) => "write",
-                Outcome::Info | Outcome::Fail => "unconfirmed",
-            },
-            label: printable::one_line(
-                format!("{name} {}", wording::operation(operation)).trim(),
-                40,
-            ),
-            window: Window { from: operation.began.cast_signed(), to: end },
-        }
+    let is_read = operation.f == Function::ReadReplica || transaction::is_read_only(operation);
+    let end = operation
+        .ended
+        .filter(|_| operation.outcome != Outcome::Info)
+        .map_or(i64::MAX, u64::cast_signed);
+    Span {
+        node: operation.node.clone().unwrap_or_default(),
+        track: Track::Operation,
+        class: match operation.outcome {
+            Outcome::Ok(_) if is_read => "read",
+            Outcome::Ok(_) => "write",
+            Outcome::Info | Outcome::Fail => "unconfirmed",
+        },
+        label: printable::one_line(format!("{name} {}", wording::operation(operation)).trim(), 40),
+        window: Window { from: operation.began.cast_signed(), to: end },
+    }
 }
 
 impl Lane {

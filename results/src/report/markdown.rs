@@ -106,7 +106,9 @@ pub(crate) fn anomaly_section(found: &Found<'_>, summary: &Summary) -> String {
 }
 
 fn context_section(context: &KeyContext) -> String {
-    let table = context.table().map(|it| format!("\n#### {}\n\n{}", escape(&context.heading()), it.markdown()));
+    let table = context
+        .table()
+        .map(|it| format!("\n#### {}\n\n{}", escape(&context.heading()), it.markdown()));
     format!("{}\n{}\n", table.unwrap_or_default(), escape(&context.explanation()))
 }
 

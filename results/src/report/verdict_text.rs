@@ -183,7 +183,13 @@ fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
 
 /// Renders a line for each finding, the isolation levels, then the first anomalies with their witnesses. `place` says
 /// where the others are.
-pub(crate) fn in_full(findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext], place: &str, style: Style) -> String {
+pub(crate) fn in_full(
+    findings: &[Finding],
+    faults: &[FaultWindow],
+    contexts: &[KeyContext],
+    place: &str,
+    style: Style,
+) -> String {
     let mut text = one_line_each(findings, style);
     for levels in LevelTable::all(findings) {
         text.push('\n');
@@ -193,7 +199,7 @@ pub(crate) fn in_full(findings: &[Finding], faults: &[FaultWindow], contexts: &[
     for found in &shown {
         text.push('\n');
         text.push_str(&anomaly_text(found, faults, place, style));
-text.extend(KeyContext::find(contexts, found.anomaly).map(|it| context_text(it, style)));
+        text.extend(KeyContext::find(contexts, found.anomaly).map(|it| context_text(it, style)));
     }
     if !more.is_empty() {
         text.push('\n');

@@ -167,7 +167,7 @@ impl Summary {
             not_checked: not_checked::list(history),
             exercised: Some(Exercised::of(&info.nodes, history)),
             known: None,
-contexts: KeyContext::all(findings, &history.faults(), history),
+            contexts: KeyContext::all(findings, &history.faults(), history),
         }
     }
 

@@ -91,7 +91,8 @@ pub(crate) fn verdict(verdict: Verdict) -> &'static str {
 
 /// Returns a sentence that explains the verdict of a run.
 pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String {
-    let meaning = meaning(summary.verdict, findings, &summary.faults) + &extent(findings, &summary.faults, &summary.contexts);
+    let meaning = meaning(summary.verdict, findings, &summary.faults)
+        + &extent(findings, &summary.faults, &summary.contexts);
     match (summary.run.interrupted, summary.verdict) {
         (false, _) => meaning,
         (true, Verdict::Invalid) => format!("{meaning} The run was interrupted."),
@@ -100,10 +101,15 @@ pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String 
 }
 
 /// Says after a space where the update of one of the first anomalies is missing, if that is known.
-pub(crate) fn extent(findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) -> String {
+pub(crate) fn extent(
+    findings: &[Finding],
+    faults: &[FaultWindow],
+    contexts: &[KeyContext],
+) -> String {
     let shown = Selection::of(findings, faults, ON_A_TERMINAL).shown;
     let contexts = shown.iter().filter_map(|it| KeyContext::find(contexts, it.anomaly));
-    let worst_first = contexts.sorted_by_key(|it| !it.is_gone_everywhere()).find_map(KeyContext::headline);
+    let worst_first =
+        contexts.sorted_by_key(|it| !it.is_gone_everywhere()).find_map(KeyContext::headline);
     worst_first.map(|it| format!(" {it}")).unwrap_or_default()
 }
 

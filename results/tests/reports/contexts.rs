@@ -48,9 +48,17 @@ fn every_report_shows_the_last_good_read_and_the_indeterminate_updates_since() {
                   n1 write 3 abandoned; n2 read null; n1 write 9 timeout; n1 read null";
     let run = run(&StaleReads::new("k"), script);
     let (directory, _) = rendered("context", &run);
-    let pages = [directory.report_html(), directory.report_md()].map(|it| fs::read_to_string(it).unwrap());
+    let pages =
+        [directory.report_html(), directory.report_md()].map(|it| fs::read_to_string(it).unwrap());
     for text in pages.into_iter().chain([terminal(&run)]) {
-        let parts = ["k:1 is gone everywhere", "What happened to k:1", "last good read", "read → 2", "write 3 → abandoned", "first bad read"];
+        let parts = [
+            "k:1 is gone everywhere",
+            "What happened to k:1",
+            "last good read",
+            "read → 2",
+            "write 3 → abandoned",
+            "first bad read",
+        ];
         assert_in_order(&text, &parts);
         assert!((7..=9).all(|it| !text.contains(&format!("write {it}"))), "{text}");
     }

@@ -186,17 +186,20 @@ impl Executor {
     }
 
     /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the anomaly `kind`.
+    /// With `crash`, only a crash with that signature counts.
     pub(super) fn count_anomaly(
         &self,
         plan: &Plan,
         kind: &Kind,
+        crash: Option<&str>,
         times: usize,
         scratch: &Path,
     ) -> Result<usize> {
         let (executor, mut count) = (Executor { jobs: Some(times), ..self.clone() }, 0);
         let run = |number: &usize| self.run_plan(plan, &scratch.join(number.to_string()));
         let on_result = |_, outcome: Outcome| {
-            count += usize::from(outcome.shows(kind));
+            count +=
+                usize::from(outcome.shows(kind) && crash.is_none_or(|it| outcome.has_crash(it)));
             Ok(())
         };
         executor.for_each_with_status(0..times, run, on_result, |_, _| {})?;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use checker::Crashes;
 use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
@@ -76,7 +77,9 @@ fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let kind = Kind { checker: bug.checker.clone(), anomaly: bug.anomaly.clone() };
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
-    let shown = explorer.run_executor().count_anomaly(&plan, &kind, TRIES, &scratch)?;
+    let crash = Crashes::signature(&bug.because);
+    let shown =
+        explorer.run_executor().count_anomaly(&plan, &kind, crash.as_deref(), TRIES, &scratch)?;
     Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
 }
 
@@ -84,6 +87,8 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let shrink = Shrink {
         tries: TRIES,
+        was_replayed: true,
+        crash: Crashes::signature(&bug.because),
         deadline: Instant::now() + SHRINK_BUDGET,
         out: run.path().join(SMALLEST),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),

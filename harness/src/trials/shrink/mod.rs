@@ -13,6 +13,9 @@
 //! is found reliably if many copies of the script run at once, each on keys of its own
 //! ([`Plan::copies`]). So few anomalies need a hundred operations.
 //!
+//! The whole plan is replayed before all that, so that there is a result if nothing smaller fails. No plan
+//! is saved unless one of its runs has shown the anomaly.
+//!
 //! A long schedule is first halved ([`halving`]), and a [`scenario`] is shrunk in its own way.
 //! If no script shows the anomaly, clients keep their generators, and only faults are left out.
 //! Each step is a real run, so the search has a time budget, and the best plan found within it is
@@ -21,23 +24,21 @@
 //! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002
 //! (`ddmin`).
 
+mod first_script;
 mod halving;
 mod rates;
 mod scenario;
 mod story;
 
 use std::cell::Cell;
-use std::cmp::Reverse;
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use checker::shrink::minimal;
-use checker::{Anomaly, Finding};
-use itertools::Itertools as _;
+use checker::{Anomaly, Crashes, Finding, History};
 use results::RunDirectory;
-use workloads::{Speaks, WorkloadSpec};
 
 use crate::plan::Plan;
 use crate::plan::schedule::PlannedFault;
@@ -56,8 +57,6 @@ const GAPS: [Duration; 4] = [
     Duration::from_millis(1500),
 ];
 
-/// Number of witnesses that are tried on their own.
-const WITNESSES_MAX: usize = 6;
 /// Number of copies of a script that run at once if a single one does not show the anomaly.
 const COPIES: u32 = 20;
 
@@ -66,6 +65,10 @@ const COPIES: u32 = 20;
 pub(crate) struct Shrink {
     /// Number of runs of each candidate, all at once. Most of them must show the anomaly.
     pub(crate) tries: usize,
+    /// Whether the caller has already seen replays of the whole plan fail.
+    pub(crate) was_replayed: bool,
+    /// The [signature](Crashes::signature) to keep, if the anomaly is a crash. `None`: the first one.
+    pub(crate) crash: Option<String>,
     /// When to stop.
     pub(crate) deadline: Instant,
     /// File for the smallest plan so far, which is thus kept if the search is interrupted.
@@ -112,6 +115,7 @@ struct Search<'s> {
     how: &'s Shrink,
     plan: Plan,
     kind: Kind,
+    crash: Option<String>,
     copies: u32,
     /// Whether a single script showed the anomaly in every run. Smaller ones must then do so too, because
     /// no copies make up for a race.
@@ -157,6 +161,7 @@ impl Shrink {
             how: self,
             plan,
             kind,
+            crash: self.crash.clone().or_else(|| Crashes::signature(&anomalies.first()?.because)),
             copies: COPIES,
             is_reliable: false,
             halved: None,
@@ -167,10 +172,13 @@ impl Shrink {
             ),
             failure: None,
         };
+        if !self.was_replayed {
+            search.measure(&search.plan.clone(), 1);
+        }
         let smallest = if has_scenario {
             search.shrink_scenario(&history.faults(), &anomalies)
         } else {
-            search.smallest(&Story::of(&search.plan, &history), &anomalies)
+            search.smallest(&history, &anomalies)
         };
         // The error of a failed run refers to its files.
         if search.failure.as_ref().is_none_or(anyhow::Error::is::<Stop>) {
@@ -200,10 +208,6 @@ impl Search<'_> {
     /// Saves the best plan. It is an error if no run has shown the anomaly.
     fn conclude(self, smallest: Option<Plan>) -> Result<Smallest> {
         let Some(plan) = smallest.or_else(|| self.most_frequent()) else {
-            // The result of an earlier search is better than the original plan.
-            if !self.how.out.exists() {
-                self.save(&self.plan)?;
-            }
             let (kind, runs) = (&self.kind, self.tried.len() * self.how.tries);
             let option =
                 if Instant::now() < self.how.deadline { "--times" } else { "--time-limit" };
@@ -214,13 +218,16 @@ impl Search<'_> {
         if let Some(why) = &self.failure {
             (self.tell)(&format!("stopped early: {why:#}"));
         }
+        if plan == self.plan {
+            (self.tell)("no smaller plan has failed as often, so the result is the whole plan");
+        }
         self.save(&plan)?;
         Ok(Smallest { rate: self.rate_of(&plan), plan, kind: self.kind })
     }
 
-    fn smallest(&mut self, story: &Story, anomalies: &[Anomaly]) -> Option<Plan> {
+    fn smallest(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
         self.halved = self.halve();
-        let Some(story) = self.first_that_shows(story, anomalies) else {
+        let Some(story) = self.first_that_shows(history, anomalies) else {
             return self.halved.take().or_else(|| self.with_generators());
         };
         let story = self.fewer_operations(&story);
@@ -240,48 +247,6 @@ impl Search<'_> {
         Some(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
     }
 
-    /// Returns the first story that shows the anomaly: the operations of a witness, those of its
-    /// key, or all.
-    fn first_that_shows(&mut self, story: &Story, anomalies: &[Anomaly]) -> Option<Story> {
-        // The keys of a template name its commands, which cannot be copied and may depend on each other.
-        // An outage needs requests for as long as it lasts.
-        let mut workloads =
-            self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
-        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
-            return None;
-        }
-        let only = |is_told: &dyn Fn(&Told) -> bool| {
-            let told = story.operations.iter().filter(|told| is_told(told));
-            Story { operations: told.cloned().collect(), faults: story.faults.clone() }
-        };
-        let of_witness =
-            |anomaly: &Anomaly| only(&|told| anomaly.witness.iter().any(|it| told.is(it)));
-        let key = anomalies.first().and_then(|anomaly| anomaly.key.clone());
-        let of_key = only(&|told| key.as_ref().is_none_or(|key| told.key == *key));
-        let witnesses = anomalies.iter().take(WITNESSES_MAX).map(of_witness);
-        let mut witnesses = witnesses.filter(|story| !story.operations.is_empty());
-        if matches!(self.plan.suite.cluster.database().protocol(), Some(Speaks::Command(_))) {
-            // Each copy starts its own client processes, so a single short script is far quicker to try.
-            (self.copies, self.is_reliable) = (1, true);
-            let safest = witnesses.clone().sorted_by_key(|it| Reverse(it.margin().min(GAPS[2])));
-            let mut short = safest.take(3).map(|it| it.hastened(GAPS[2]));
-            if let Some(found) = short.find(|it| self.shows_story(it) == Some(true)) {
-                return Some(found);
-            }
-            (self.copies, self.is_reliable) = (COPIES, false);
-        }
-        if let Some(found) = witnesses.find(|it| self.shows_story(it) == Some(true)) {
-            return Some(found);
-        }
-        // Minimizing thousands of operations under the whole of a long schedule would take hours.
-        if self.halved.is_some() {
-            return None;
-        }
-        // Many operations in one script need no copies.
-        self.copies = 1;
-        [of_key, story.clone()].into_iter().find(|part| self.shows_story(part) == Some(true))
-    }
-
     fn fewer_operations(&mut self, story: &Story) -> Story {
         let with = |operations: &[Told]| Story { operations: operations.to_vec(), ..story.clone() };
         let fewest = minimal(&story.operations, |operations| self.shows_story(&with(operations)));
@@ -298,11 +263,14 @@ impl Search<'_> {
     /// left out.
     fn with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
-        self.shows(&plan).filter(|it| *it)?;
+        let Rate { shown, runs } = self.rate_of(&plan);
+        if shown * 2 <= runs {
+            self.shows(&plan).filter(|it| *it)?;
+        }
         let faults = self.fewest(&plan.faults, |search, faults| {
             search.shows(&with_faults(plan.clone(), faults))
         });
-        Some(with_faults(plan.clone(), &faults))
+        Some(if faults == plan.faults { plan } else { with_faults(plan, &faults) })
     }
 
     /// Returns a minimal set of faults that are needed, which may be empty.

@@ -51,6 +51,7 @@ impl Search<'_> {
         let result = self.how.executor.count_anomaly(
             plan,
             &self.kind,
+            self.crash.as_deref(),
             runs,
             &self.how.scratch.join(number.to_string()),
         );
@@ -73,10 +74,11 @@ impl Search<'_> {
         rate
     }
 
-    /// Returns the candidate that has shown the anomaly most often, if any has. Earlier ones are smaller.
+    /// Returns the candidate that has shown the anomaly most often, if any has. Earlier ones are smaller,
+    /// except for the whole plan.
     pub(super) fn most_frequent(&self) -> Option<Plan> {
         let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
-        shown.max_by_key(|(_, shown)| *shown).map(|(plan, _)| plan.clone())
+        shown.max_by_key(|(plan, shown)| (*shown, *plan != self.plan)).map(|(plan, _)| plan.clone())
     }
 
     /// Writes `plan` as the result, with its rate in a comment.

@@ -50,7 +50,7 @@ pub(super) struct Told {
 
 impl Told {
     /// Returns whether this is the given operation of the history.
-    pub(super) fn is(&self, operation: &Operation) -> bool {
+    fn is(&self, operation: &Operation) -> bool {
         self.began == Duration::from_nanos(operation.began)
             && operation.key.as_ref() == Some(&self.key)
             && self.f == operation.f
@@ -89,6 +89,17 @@ impl Story {
         Story {
             operations: asked.filter_map(told).collect(),
             faults: struck(plan, &history.faults()),
+        }
+    }
+
+    /// Returns the story of `wanted` alone, without the faults that began after them.
+    pub(super) fn only(&self, wanted: &[Operation]) -> Story {
+        let is_wanted = |told: &&Told| wanted.iter().any(|it| told.is(it));
+        let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
+        let faults = self.faults.iter().filter(|it| it.at <= Duration::from_nanos(end));
+        Story {
+            operations: self.operations.iter().filter(is_wanted).cloned().collect(),
+            faults: faults.cloned().collect(),
         }
     }
 

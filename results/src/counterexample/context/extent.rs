@@ -25,14 +25,19 @@ impl Extent {
         let replica_reads = operations.iter().filter(|it| !it.is_coordinated());
         let last: BTreeMap<_, _> = replica_reads.map(|it| (&it.node, it.invoked)).collect();
         let is_last = |it: &&&Operation| last.get(&it.node) == Some(&it.invoked);
-        let is_replica = |it: &&&Operation| !it.error.as_ref().is_some_and(|it| it.starts_with("NOTREPLICA"));
+        let is_replica =
+            |it: &&&Operation| !it.error.as_ref().is_some_and(|it| it.starts_with("NOTREPLICA"));
         let replicas = nodes(operations.iter().filter(is_last).filter(is_replica));
         let missed_by = nodes(reads.bad.iter().filter(is_last));
         Extent::new(true, &replicas, missed_by, nodes(reads.good.iter().filter(is_last)))
     }
 
     /// Compares the reads from `first_bad` until the next acknowledged overwrite.
-    pub(super) fn after(first_bad: &Operation, operations: &[&Operation], reads: &Reads<'_>) -> Extent {
+    pub(super) fn after(
+        first_bad: &Operation,
+        operations: &[&Operation],
+        reads: &Reads<'_>,
+    ) -> Extent {
         let mut earlier_values = BTreeSet::new();
         let mut end = usize::MAX;
         for update in operations {
@@ -46,7 +51,8 @@ impl Extent {
         let is_in_time = |it: &&&Operation| (first_bad.invoked..end).contains(&it.invoked);
         // A newer value does not show whether the node had the missed one.
         let is_not_newer = |it: &&&Operation| {
-            it.reply().is_some_and(|it| it.elements().is_some() || earlier_values.contains(&it.number()))
+            it.reply()
+                .is_some_and(|it| it.elements().is_some() || earlier_values.contains(&it.number()))
         };
         let later = reads.good.iter().filter(|it| first_bad.precedes(it));
         let returned_by = nodes(later.filter(is_in_time).filter(is_not_newer));
@@ -54,14 +60,21 @@ impl Extent {
         Extent::new(false, &nodes(operations.iter()), missed_by, returned_by)
     }
 
-    fn new(is_final: bool, all: &BTreeSet<String>, missed_by: BTreeSet<String>, returned_by: BTreeSet<String>) -> Extent {
+    fn new(
+        is_final: bool,
+        all: &BTreeSet<String>,
+        missed_by: BTreeSet<String>,
+        returned_by: BTreeSet<String>,
+    ) -> Extent {
         let unread = &(all - &missed_by) - &returned_by;
         Extent { is_final, missed_by, returned_by, unread }
     }
 
     /// Whether every node missed the update for good. One read of a single server may just be stale.
     pub(super) fn is_everywhere(&self) -> bool {
-        self.returned_by.is_empty() && self.unread.is_empty() && (self.is_final || self.missed_by.len() > 1)
+        self.returned_by.is_empty()
+            && self.unread.is_empty()
+            && (self.is_final || self.missed_by.len() > 1)
     }
 
     /// Whether some node returned the update, and never missed it.

@@ -16,7 +16,8 @@ use self::reads::{Reads, is_read, stored};
 use super::anomalies::{ON_A_PAGE, Selection};
 
 /// The anomalies in which a read has missed an acknowledged update.
-pub(super) const MISSED_UPDATES: [&str; 3] = ["stale read", "lost acknowledged write", "lost element"];
+pub(super) const MISSED_UPDATES: [&str; 3] =
+    ["stale read", "lost acknowledged write", "lost element"];
 const INDETERMINATE_MAX: usize = 4;
 
 /// What happened to the key of a counterexample between its last good read and the violation.
@@ -44,16 +45,21 @@ impl KeyContext {
         if !last.is_ok() || last.untimed || !(is_read(last) || last.f == Function::Cas) {
             return None;
         }
-        let operations: Vec<_> = history.operations().iter().filter(|it| it.key == anomaly.key).collect();
+        let operations: Vec<_> =
+            history.operations().iter().filter(|it| it.key == anomaly.key).collect();
         let (update, reads) = classify(anomaly, last, &operations)?;
         let lines = lines_of(anomaly);
         let start = update.invoked.min(*lines.iter().min()?);
-        let last_good = reads.good.iter().copied().rfind(|it| {
-            it.is_coordinated() && it.precedes(last) && it.completed > Some(start)
-        });
+        let last_good = reads
+            .good
+            .iter()
+            .copied()
+            .rfind(|it| it.is_coordinated() && it.precedes(last) && it.completed > Some(start));
         let since = last_good.unwrap_or(update).invoked;
         let first_bad = reads.bad.iter().copied().find(|it| {
-            it.is_coordinated() && update.precedes(it) && (since..last.invoked).contains(&it.invoked)
+            it.is_coordinated()
+                && update.precedes(it)
+                && (since..last.invoked).contains(&it.invoked)
         });
         let first_bad = first_bad.unwrap_or(last);
         let mut indeterminate = indeterminate_updates(&operations, update, since, first_bad);
@@ -84,12 +90,19 @@ impl KeyContext {
     }
 
     /// Returns the contexts of the anomalies that a report shows.
-    pub(crate) fn all(findings: &[Finding], faults: &[FaultWindow], history: &History) -> Vec<KeyContext> {
+    pub(crate) fn all(
+        findings: &[Finding],
+        faults: &[FaultWindow],
+        history: &History,
+    ) -> Vec<KeyContext> {
         let shown = Selection::of(findings, faults, ON_A_PAGE).shown;
         shown.iter().filter_map(|it| KeyContext::of(it.anomaly, history)).collect()
     }
 
-    pub(crate) fn find<'c>(contexts: &'c [KeyContext], anomaly: &Anomaly) -> Option<&'c KeyContext> {
+    pub(crate) fn find<'c>(
+        contexts: &'c [KeyContext],
+        anomaly: &Anomaly,
+    ) -> Option<&'c KeyContext> {
         contexts.iter().find(|it| it.anomaly == anomaly.name && it.lines == lines_of(anomaly))
     }
 
@@ -104,7 +117,8 @@ impl KeyContext {
 
     /// Returns its operations by invocation, each with its role.
     fn operations(&self) -> Vec<(&'static str, &Operation)> {
-        let mut operations = vec![("acknowledged", &self.update), ("first bad read", &self.first_bad_read)];
+        let mut operations =
+            vec![("acknowledged", &self.update), ("first bad read", &self.first_bad_read)];
         operations.extend(self.last_good_read.iter().map(|it| ("last good read", it)));
         operations.extend(self.indeterminate.iter().map(|it| ("indeterminate", it)));
         operations.sort_by_key(|(_, it)| it.invoked);
@@ -124,7 +138,11 @@ fn lines_of(anomaly: &Anomaly) -> Vec<usize> {
 }
 
 /// Returns the update that `last` should have seen, and the good and bad reads of the key.
-fn classify<'h>(anomaly: &'h Anomaly, last: &Operation, operations: &[&'h Operation]) -> Option<(&'h Operation, Reads<'h>)> {
+fn classify<'h>(
+    anomaly: &'h Anomaly,
+    last: &Operation,
+    operations: &[&'h Operation],
+) -> Option<(&'h Operation, Reads<'h>)> {
     if let Some(reads) = Reads::of_register(operations) {
         let update = operations.iter().rfind(|it| stored(it).is_some() && it.precedes(last))?;
         return Some((*update, reads));
@@ -136,7 +154,12 @@ fn classify<'h>(anomaly: &'h Anomaly, last: &Operation, operations: &[&'h Operat
 
 /// Returns the updates without a definite outcome that were open between the line `since` and `bad_read`.
 /// Without any, it returns the last one since `update`, on which a server may have gone on working.
-fn indeterminate_updates(operations: &[&Operation], update: &Operation, since: usize, bad_read: &Operation) -> Vec<Operation> {
+fn indeterminate_updates(
+    operations: &[&Operation],
+    update: &Operation,
+    since: usize,
+    bad_read: &Operation,
+) -> Vec<Operation> {
     let open_after = |line: usize| {
         operations.iter().copied().filter(move |it| {
             it.outcome == Outcome::Info

@@ -57,7 +57,8 @@ impl<'h> Reads<'h> {
         for (line, operation) in invocations.chain(replies).sorted_by_key(|(line, _)| *line) {
             match (stored(operation), line == operation.invoked) {
                 (Some(value), true) => {
-                    let until: &mut Option<usize> = written_until.entry(value.number()).or_default();
+                    let until: &mut Option<usize> =
+                        written_until.entry(value.number()).or_default();
                     *until = (*until).max(operation.acknowledged().or(Some(usize::MAX)));
                 }
                 (Some(_), false) => newest = newest.max(Some(operation.invoked)),
@@ -81,7 +82,10 @@ impl<'h> Reads<'h> {
     }
 
     /// Returns `None` unless `operations` are those of a set or of siblings, to which `update` added a value.
-    pub(super) fn of_element(operations: &[&'h Operation], update: &Operation) -> Option<Reads<'h>> {
+    pub(super) fn of_element(
+        operations: &[&'h Operation],
+        update: &Operation,
+    ) -> Option<Reads<'h>> {
         let element = update.argument.number()?;
         let may_remove = |it: &&Operation| {
             it.f == Function::Remove || it.replaced().is_some_and(|it| it.contains(&element))

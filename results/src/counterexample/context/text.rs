@@ -28,7 +28,8 @@ impl KeyContext {
             ]
         };
         let rows = self.operations().into_iter().map(row).collect();
-        let table = Table::new(&["", "process", "node", "operation"], &["began, ms", "ended, ms"], rows);
+        let table =
+            Table::new(&["", "process", "node", "operation"], &["began, ms", "ended, ms"], rows);
         (!self.additions().is_empty()).then_some(table)
     }
 
@@ -41,14 +42,19 @@ impl KeyContext {
         }
         let missing = list(&extent.missed_by);
         let others = list(&(&extent.returned_by - &extent.missed_by));
-        extent.is_partial().then(|| format!("{subject} was missing on {missing}, but not on {others}."))
+        extent
+            .is_partial()
+            .then(|| format!("{subject} was missing on {missing}, but not on {others}."))
     }
 
     /// Describes the indeterminate updates and the extent.
     pub(crate) fn explanation(&self) -> String {
         let mut sentences: Vec<_> = self.indeterminate.iter().map(describe_indeterminate).collect();
         if self.indeterminate_omitted > 0 {
-            sentences.push(format!("Earlier indeterminate updates are omitted: {}.", self.indeterminate_omitted));
+            sentences.push(format!(
+                "Earlier indeterminate updates are omitted: {}.",
+                self.indeterminate_omitted
+            ));
         }
         sentences.extend(self.describe_extent());
         sentences.join(" ")
@@ -57,16 +63,27 @@ impl KeyContext {
     fn describe_extent(&self) -> Option<String> {
         let extent = self.extent.as_ref()?;
         let reads = if extent.is_final { "Final reads" } else { "Reads" };
-        let missed = format!("{reads} on {} missed {}", list(&extent.missed_by), wording::request(&self.update));
+        let missed = format!(
+            "{reads} on {} missed {}",
+            list(&extent.missed_by),
+            wording::request(&self.update)
+        );
         let having = list(&extent.returned_by);
         let rest = match (extent.is_final, extent.returned_by.is_empty()) {
             (true, false) => format!(", but {having} had it"),
             (false, false) => format!(", but later reads on {having} were up to date"),
             (true, true) if extent.is_everywhere() => ": it is gone everywhere".to_owned(),
             (true, true) => format!(", and the copy on {} is unknown", list(&extent.unread)),
-            (false, true) if extent.is_everywhere() => ", and no later read returned it: it is gone everywhere".to_owned(),
-            (false, true) if extent.unread.is_empty() => ", and no later read returned it".to_owned(),
-            (false, true) => format!(", and no later read returned it. No read shows whether {} still had it", list(&extent.unread)),
+            (false, true) if extent.is_everywhere() => {
+                ", and no later read returned it: it is gone everywhere".to_owned()
+            }
+            (false, true) if extent.unread.is_empty() => {
+                ", and no later read returned it".to_owned()
+            }
+            (false, true) => format!(
+                ", and no later read returned it. No read shows whether {} still had it",
+                list(&extent.unread)
+            ),
         };
         Some(format!("{missed}{rest}."))
     }
@@ -77,7 +94,9 @@ fn describe_indeterminate(update: &Operation) -> String {
     let Some(ended) = update.ended else { return format!("The client of {request} got no reply.") };
     let time = quantity::microseconds(ended.saturating_sub(update.began) / 1000);
     if update.is_abandoned() {
-        return format!("The client abandoned {request}: it closed its connection after {time}, before the reply.");
+        return format!(
+            "The client abandoned {request}: it closed its connection after {time}, before the reply."
+        );
     }
     let error = printable::one_line(update.error.as_deref().unwrap_or("no reply"), ERROR_CHARS_MAX);
     format!("After {time}, {request} ended with an unknown outcome ({error}).")

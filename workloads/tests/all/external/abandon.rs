@@ -13,7 +13,8 @@ use super::{TIMEOUT, connect, invoke, postgres};
 async fn assert_closes(protocol: Speaks, marker: &str, backend: SocketAddr) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let write = async { invoke(&mut *connect(protocol, "register", address).await, Function::Write).await };
+    let write =
+        async { invoke(&mut *connect(protocol, "register", address).await, Function::Write).await };
     let mut stream = tokio::select! {
         outcome = write => panic!("the write ended: {outcome}"),
         stream = relay_until(marker, listener, backend) => stream.unwrap(),
@@ -22,7 +23,11 @@ async fn assert_closes(protocol: Speaks, marker: &str, backend: SocketAddr) {
     assert!(end.is_ok(), "the connection is still open after {marker}");
 }
 
-async fn relay_until(marker: &str, listener: TcpListener, backend: SocketAddr) -> io::Result<TcpStream> {
+async fn relay_until(
+    marker: &str,
+    listener: TcpListener,
+    backend: SocketAddr,
+) -> io::Result<TcpStream> {
     let (mut client, _) = listener.accept().await?;
     let mut backend = TcpStream::connect(backend).await?;
     let mut requests = Vec::new();

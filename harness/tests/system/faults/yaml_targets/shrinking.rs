@@ -1,4 +1,4 @@
-//! Tests `schism shrink` on a long fault schedule, and on a scenario.
+//! Tests `schism shrink` on a long fault schedule, a scenario, and a failure that does not recur.
 
 use serde_json::json;
 
@@ -42,4 +42,20 @@ fn a_scenario_keeps_its_load_and_loses_the_steps_that_do_not_matter() {
         plan,
         "a failed search must keep the earlier result"
     );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_whole_plan_is_tried_first_and_no_plan_is_saved_or_bundled_unless_it_failed() {
+    const SMALLEST: &str = "runs/test/latest/smallest.yaml";
+    let mut suite = suite(1, "[ -e fixed ] || echo BUG", "");
+    suite["cluster"]["target"]["fail-on-log"] = json!(["BUG"]);
+    let run = run(&suite, 1);
+    run.write("fixed", "");
+    let progress = run.schism("shrink runs/test/latest --times 1", 255).err;
+    assert_has(&progress, "not reproduced in 2 runs");
+    assert!(!run.path(SMALLEST).exists());
+    run.write(SMALLEST, &format!("# 0 of 0 replays\n{}", run.read("runs/test/latest/plan.yaml")));
+    let listing = run.schism("bundle runs/test/latest", 0).out;
+    assert!(listing.contains("replay.yaml") && !listing.contains("smallest.yaml"), "{listing}");
 }

@@ -1,0 +1,73 @@
+//! Finds a script that shows the anomaly, from which operations and faults can then be removed.
+
+use std::cmp::Reverse;
+
+use checker::{Anomaly, History, Operation};
+use itertools::Itertools as _;
+use results::KeyContext;
+use workloads::{Speaks, WorkloadSpec};
+
+use super::story::Story;
+use super::{COPIES, GAPS, Search};
+
+/// Number of short scripts that are tried.
+const WITNESSES_MAX: usize = 6;
+
+impl Search<'_> {
+    /// Returns the first story that shows the anomaly: the operations of a witness, those of its
+    /// key, or all.
+    pub(super) fn first_that_shows(
+        &mut self,
+        history: &History,
+        anomalies: &[Anomaly],
+    ) -> Option<Story> {
+        // The keys of a template name its commands, which cannot be copied and may depend on each other.
+        // An outage needs requests for as long as it lasts.
+        let mut workloads =
+            self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
+        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
+            return None;
+        }
+        let story = Story::of(&self.plan, history);
+        let witnesses =
+            anomalies.iter().take(WITNESSES_MAX).flat_map(|it| short_stories(&story, it, history));
+        let witnesses = witnesses.take(WITNESSES_MAX).collect_vec();
+        if matches!(self.plan.suite.cluster.database().protocol(), Some(Speaks::Command(_))) {
+            // Each copy starts its own client processes, so a single short script is far quicker to try.
+            (self.copies, self.is_reliable) = (1, true);
+            let safest = witnesses.iter().sorted_by_key(|it| Reverse(it.margin().min(GAPS[2])));
+            let mut short = safest.take(3).map(|it| it.hastened(GAPS[2]));
+            if let Some(found) = short.find(|it| self.shows_story(it) == Some(true)) {
+                return Some(found);
+            }
+            (self.copies, self.is_reliable) = (COPIES, false);
+        }
+        if let Some(found) = witnesses.into_iter().find(|it| self.shows_story(it) == Some(true)) {
+            return Some(found);
+        }
+        // Minimizing thousands of operations under the whole of a long schedule would take hours.
+        if self.halved.is_some() {
+            return None;
+        }
+        // Many operations in one script need no copies.
+        self.copies = 1;
+        let key = anomalies.first().and_then(|anomaly| anomaly.key.as_ref());
+        let mut of_key = story.clone();
+        of_key.operations.retain(|told| key.is_none_or(|key| told.key == *key));
+        [of_key, story].into_iter().find(|part| self.shows_story(part) == Some(true))
+    }
+}
+
+/// Returns the counterexample alone and with the indeterminate updates before it, the likelier one first.
+fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Story> {
+    let context = KeyContext::of(anomaly, history);
+    let suspects = context.as_ref().map(KeyContext::indeterminate_updates).unwrap_or_default();
+    let mut stories =
+        vec![story.only(&anomaly.witness), story.only(&[&anomaly.witness[..], suspects].concat())];
+    if suspects.iter().any(Operation::is_abandoned) {
+        stories.reverse();
+    }
+    stories.dedup();
+    stories.retain(|it| !it.operations.is_empty());
+    stories
+}
