@@ -61,6 +61,11 @@ impl Rate {
         }
     }
 
+    /// Returns the highest rate from `start` on.
+    pub(crate) fn highest_since(&self, start: Duration) -> f64 {
+        self.turns().filter(|it| *it > start).map(|it| self.at(it)).fold(self.at(start), f64::max)
+    }
+
     /// Returns when the rate since `last` adds up to this number of operations, which may be a fraction.
     ///
     /// *Requires* a valid rate.

@@ -1,15 +1,20 @@
 //! Draws how the clients of a run behave: how many, how fast, on which keys.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use checker::{Budget, Promise};
 use serde_json::json;
 use workloads::Variation;
 
 use super::Choices;
-use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite};
+use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite};
+use crate::plan::targets::Capability;
 
 /// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
 const RATE: f64 = 400.0;
+/// The share of updates that clients abandon. Each stays indeterminate, so many more would weaken the checks.
+const ABANDONED: f64 = 0.05;
 
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
@@ -46,12 +51,23 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
         } else {
             1
         };
-        vary_load(load, target.supports(crate::plan::targets::Capability::Keyspaces), choices);
+        vary_load(load, target.supports(Capability::Keyspaces), suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
 
-fn vary_load(load: &mut Load, has_keyspaces: bool, choices: &mut Choices) {
+/// Lets the clients of some runs hang up in mid-request, as they would in any fault that causes timeouts.
+pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
+    let mut abandoning = suite.clone();
+    for load in &mut abandoning.workloads {
+        load.abandon.get_or_insert(ABANDONED);
+    }
+    if validate_suite(&abandoning).is_ok() && choices.one_in("clients abandon requests", 4) {
+        *suite = abandoning;
+    }
+}
+
+fn vary_load(load: &mut Load, has_keyspaces: bool, warm_up: Duration, choices: &mut Choices) {
     let keyspace = load.workload.keyspace().to_owned();
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let mut choose =
@@ -62,7 +78,7 @@ fn vary_load(load: &mut Load, has_keyspaces: bool, choices: &mut Choices) {
     // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
     let crowd = (has_keyspaces && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(crowd));
-    let usual = load.rate.as_ref().map_or(RATE / requests, Rate::highest);
+    let usual = load.rate.as_ref().map_or(RATE / requests, |it| it.highest_since(warm_up));
     let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
     load.rate = Some(Rate::Constant((usual * factor).clamp(1.0, HIGHEST_OPEN)));
     // Operations that are evenly spaced hardly ever overlap.

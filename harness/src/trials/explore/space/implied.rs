@@ -10,7 +10,7 @@ use serde_json::json;
 use super::faults::{self, Offer};
 use super::{Choices, Space, parsed};
 use crate::plan::aliases;
-use crate::plan::fault::{AnyFault, CrashKind, FaultOptions, FaultSpec};
+use crate::plan::fault::{AnyFault, AtOnce, CrashKind, FaultOptions, FaultSpec, ProcessSpec, Trouble};
 use crate::plan::scenario::{LIBRARY, ScenarioStep};
 use crate::plan::suite::Suite;
 
@@ -58,11 +58,11 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
             return given.faults.is_empty().then(|| "any fault".to_owned());
         }
         let kinds = implying_kinds(part);
-        let at_once = part.common().at_once;
+        let at_once = extent(part);
         let implies = |it: &&FaultSpec| {
             // A crash of more nodes at once can lose what replication would have kept.
             kinds.contains(&it.kind())
-                && (it.kind() == "partition" || it.common().at_once as u8 >= at_once as u8)
+                && (it.kind() == "partition" || extent(it) as u8 >= at_once as u8)
         };
         let kind = aliases::FAULTS.documented(kinds[0]);
         (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
@@ -75,7 +75,12 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
 
 /// Returns the kinds of faults that each imply `fault`, first the one to suggest.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
-    if matches!(fault, FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::PowerLoss)) {
+    let is_power_loss = match fault {
+        FaultSpec::CrashPoint(it) => it.by == Some(CrashKind::PowerLoss),
+        FaultSpec::Disk(it) => it.power_loss && matches!(it.trouble, Trouble::SlowSyncs(_)),
+        _ => false,
+    };
+    if is_power_loss {
         return vec!["power-loss"];
     }
     match fault.kind() {
@@ -106,4 +111,17 @@ fn may_hit_any_node(fault: &FaultSpec) -> bool {
     fault.affects_any()
         || fault.changes_members() && words.is_empty()
         || words.iter().any(|it| ["leader", "first", "all"].contains(&it.as_str()))
+}
+
+/// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.
+fn extent(fault: &FaultSpec) -> AtOnce {
+    let ProcessSpec { nodes, at_once, .. } = fault.common();
+    let selects = |word: &str| nodes.iter().any(|it| it == word);
+    if nodes.is_empty() || selects("all") || fault.is_drawn_around_leader() {
+        at_once
+    } else if at_once == AtOnce::All && (selects("followers") || selects("others")) {
+        AtOnce::Majority
+    } else {
+        AtOnce::One
+    }
 }

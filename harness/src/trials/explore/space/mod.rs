@@ -142,6 +142,7 @@ impl Space {
         }
         self.add_faults(&mut suite, given, choices);
         clients::vary(&mut suite, choices);
+        clients::abandon_requests(&mut suite, choices);
         require_recovery(&mut suite);
         suite
     }

@@ -175,6 +175,7 @@ fn recipe(suite: &str, nodes: usize, scenario: &str, nth: u64) -> Recipe {
         ("scenario", scenario),
         ("aims at the leader", "yes"),
         (RARE_OPERATION, &nth.to_string()),
+        ("clients abandon requests", "no"),
         ("keys", "one hot key"),
         ("share of reads", "0.5"),
         ("share of deletes", "0.05"),

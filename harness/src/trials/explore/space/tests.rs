@@ -164,17 +164,19 @@ fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: Space = serde_json::from_str(&saved).unwrap();
         space.validate().unwrap();
+        let Opening { recipes, .. } = Opening::of(&space);
         for seed in 0..3 {
             let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
             assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
             assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
-            assert!(
-                varied.faults.iter().all(|it| given
-                    .faults
-                    .iter()
-                    .any(|own| own.kind() == it.kind())
-                    || implied::is_implied(it, given))
-            );
+            for fault in &varied.faults {
+                let name = &json!(fault)["scenario"]["name"];
+                assert!(
+                    given.faults.iter().any(|own| own.kind() == fault.kind())
+                        || implied::is_implied(fault, given)
+                        || recipes.iter().any(|it| *name == it["scenario"])
+                );
+            }
         }
     }
 }
@@ -203,22 +205,6 @@ fn a_fault_that_is_asked_for_is_in_every_run_or_refused() {
 
 #[test]
 #[ignore = "slow tier"]
-fn a_suite_gets_the_scenarios_that_its_faults_imply() {
-    let scenarios = |space: Space| {
-        let names = (0..40).filter_map(|seed| drawn(&space, seed, None).1.remove("scenario"));
-        names.sorted().dedup().join(" ")
-    };
-    let crashes = "crash-during-action crash-during-recovery";
-    assert_eq!(scenarios(of("etcd")), format!("{crashes} deposed-leader follower-needs-snapshot"));
-    assert_eq!(scenarios(of("etcd-crashes")), crashes);
-    let mut one_node = of("etcd-crashes");
-    one_node.suites[0].faults[0] =
-        parsed(json!({ "kill": { "nodes": ["n2"], "every": "1s", "lasting": "1s" } }));
-    assert_eq!(scenarios(one_node), "");
-}
-
-#[test]
-#[ignore = "slow tier"]
 fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
     for seed in 0..60 {
         let (plan, recipe) = drawn(&of("etcd-crashes"), seed, None);
@@ -227,27 +213,75 @@ fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
     }
 }
 
-#[test]
-fn a_partition_that_selects_its_nodes_implies_nothing() {
-    let hold = parsed(json!({ "hold": { "at": "0s", "lasting": "1s" } }));
-    let mut suite = of("etcd").suites.remove(0);
-    assert!(implied::is_implied(&hold, &suite));
-    let FaultSpec::Partition(partition) = &mut suite.faults[0] else { panic!("{suite:?}") };
-    partition.nodes = vec!["leader".to_owned()];
-    assert!(!implied::is_implied(&hold, &suite));
+/// Returns the suite `etcd` with other faults, each as its kind and its keys.
+fn etcd_with(faults: &[(&str, &str)]) -> Space {
+    let mut space = of("etcd");
+    let entries = faults.iter().map(|(kind, keys)| format!("{kind}: {{ every: 2s, lasting: 1s, {keys} }}"));
+    space.suites[0].faults = entries.map(|it| parsed(serde_yaml::from_str(&it).unwrap())).collect();
+    space
 }
 
 #[test]
-fn an_exploration_opens_with_each_implied_scenario_and_keeps_clients_on_every_node() {
+fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missing() {
+    let partition = ("partition", "shapes: [isolate]");
+    for (faults, scenario, missing) in [
+        (&[partition][..], "deposed-leader", ""),
+        (&[("partition", "nodes: leader")], "deposed-leader", ""),
+        (&[("partition", "nodes: n2")], "deposed-leader", "`partition`"),
+        (&[partition], "crash-during-catch-up", "`kill`"),
+        (&[("kill", "nodes: n2")], "crash-during-catch-up", "`partition` and `kill`"),
+        (&[partition, ("power-loss", "")], "disk-loss-before-repair", "`wipe`"),
+        (&[("kill", "")], "power-loss-after-restart", "`power-loss`"),
+        (&[("power-loss", "")], "power-loss-after-restart", ""),
+        (&[partition, ("kill", "")], "returning-leader", "`kill` with `at-once: majority`"),
+        (&[partition, ("power-loss", "at-once: all")], "power-loss-before-failover", ""),
+    ] {
+        let Opening { recipes, notes } = Opening::of(&etcd_with(faults));
+        let note = format!("skips   {scenario}: the suite's faults lack {missing}");
+        assert_eq!(notes.contains(&note), !missing.is_empty(), "{faults:?}: {notes:?}");
+        assert_eq!(recipes.iter().any(|it| it["scenario"] == scenario), missing.is_empty());
+    }
+    let Opening { notes, .. } = Opening::of(&Space { lacks_fuse: true, ..of("etcd") });
+    assert!(notes.concat().contains("crash-during-catch-up: needs access to /dev/fuse"));
+}
+
+#[test]
+fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
-    let Opening { recipes, notes } = Opening::of(&space);
-    let names = recipes.iter().map(|it| &it["scenario"]).join(" ");
-    assert_eq!(
-        names,
-        "deposed-leader crash-during-action crash-during-recovery follower-needs-snapshot"
-    );
-    assert!(notes.concat().contains("skips   power-loss-after-restart"), "{notes:?}");
-    let plan = space.draw(&mut Choices::following(Seed(1).stream("test"), recipes[0].clone()));
-    assert_eq!(plan.faults[0].act.to_string(), "deposed-leader");
-    assert_eq!(plan.clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
+    let draw = |recipe| space.draw(&mut Choices::following(Seed(1).stream("test"), recipe));
+    let plans = Opening::of(&space).recipes.into_iter().map(draw).collect_vec();
+    assert_eq!(plans[0].faults[0].act.to_string(), "deposed-leader");
+    assert_eq!(plans[0].clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
+    let steps = |name: &str| {
+        let acts = plans.iter().map(|it| &it.faults[0].act).filter(|it| it.to_string() == name);
+        acts.map(|it| json!(it)["scenario"]["steps"].clone()).collect_vec()
+    };
+    assert_eq!(steps("follower-needs-snapshot")[0][3]["await"]["operations"]["at-most"], "20s");
+    let catch_ups = steps("crash-during-catch-up");
+    assert_eq!(catch_ups[0][0]["await"], "leader");
+    assert_eq!(catch_ups.iter().map(|it| &it[4]["start"]["crash-point"]["nth"]).join(" "), "1 2 3 4 5");
+}
+
+#[test]
+fn some_random_runs_aim_at_the_leader_and_some_abandon_requests() {
+    let space = Space { faults: vec!["pause".into()], ..of("consul") };
+    let plans = (0..20).map(|seed| drawn(&space, seed, None).0).collect_vec();
+    assert!(!plans.iter().map(|it| it.faults[0].leader.is_some()).all_equal());
+    assert!(!plans.iter().map(|it| it.suite.workloads[0].abandon.is_some()).all_equal());
+}
+
+#[test]
+fn a_run_must_recover_unless_its_suite_expects_no_recovery() {
+    let mut space = of("etcd");
+    let suite = drawn(&space, 1, None).0.suite;
+    assert!(suite.must_recover && suite.phases.quiesce == suite.recovery_timeout());
+    space.suites[0].expect_recovery = Some(false);
+    assert!(!drawn(&space, 1, None).0.suite.must_recover);
+}
+
+#[test]
+fn a_burst_in_the_warm_up_does_not_set_the_rate_of_a_run() {
+    let mut space = of("consul");
+    space.suites[0].workloads[0].rate = Some(parsed(json!({ "0s": 2000, "1s": 30 })));
+    assert!(drawn(&space, 1, None).0.suite.workloads[0].rate.as_ref().unwrap().highest() < 121.0);
 }
