@@ -8,7 +8,9 @@ use serde_json::json;
 use workloads::Variation;
 
 use super::Choices;
-use crate::plan::suite::{ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite};
+use crate::plan::suite::{
+    ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite,
+};
 use crate::plan::targets::Capability;
 
 /// Requests a second of a workload without a rate. Many more would leave no processor for other runs.

@@ -10,7 +10,9 @@ use serde_json::json;
 use super::faults::{self, Offer};
 use super::{Choices, Space, parsed};
 use crate::plan::aliases;
-use crate::plan::fault::{AnyFault, AtOnce, CrashKind, FaultOptions, FaultSpec, ProcessSpec, Trouble};
+use crate::plan::fault::{
+    AnyFault, AtOnce, CrashKind, FaultOptions, FaultSpec, ProcessSpec, Trouble,
+};
 use crate::plan::scenario::{LIBRARY, ScenarioStep};
 use crate::plan::suite::Suite;
 

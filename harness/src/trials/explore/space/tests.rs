@@ -216,7 +216,8 @@ fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
 /// Returns the suite `etcd` with other faults, each as its kind and its keys.
 fn etcd_with(faults: &[(&str, &str)]) -> Space {
     let mut space = of("etcd");
-    let entries = faults.iter().map(|(kind, keys)| format!("{kind}: {{ every: 2s, lasting: 1s, {keys} }}"));
+    let entries =
+        faults.iter().map(|(kind, keys)| format!("{kind}: {{ every: 2s, lasting: 1s, {keys} }}"));
     space.suites[0].faults = entries.map(|it| parsed(serde_yaml::from_str(&it).unwrap())).collect();
     space
 }
@@ -259,7 +260,10 @@ fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     assert_eq!(steps("follower-needs-snapshot")[0][3]["await"]["operations"]["at-most"], "20s");
     let catch_ups = steps("crash-during-catch-up");
     assert_eq!(catch_ups[0][0]["await"], "leader");
-    assert_eq!(catch_ups.iter().map(|it| &it[4]["start"]["crash-point"]["nth"]).join(" "), "1 2 3 4 5");
+    assert_eq!(
+        catch_ups.iter().map(|it| &it[4]["start"]["crash-point"]["nth"]).join(" "),
+        "1 2 3 4 5"
+    );
 }
 
 #[test]
