@@ -31,13 +31,25 @@ impl Prerequisite {
         probe: "test -w /dev/loop-control && test -x /sbin/mkfs.ext4 && test -x /sbin/mkfs.xfs",
         description: "root, loop devices, e2fsprogs and xfsprogs",
     };
+    const DEBIAN_12: Self = Self {
+        probe: "grep -q bookworm /etc/os-release",
+        description: "Debian 12, whose packages have the affected releases",
+    };
+    /// The prerequisites of `ci/examples/engines/run.py`.
+    pub(super) const ENGINES: &[Self] = &[
+        Self::NAMESPACES,
+        Self::DEBIAN_12,
+        Self { probe: "test -w /dev/fuse", description: "/dev/fuse" },
+        Self { probe: "/usr/bin/python3 -m pip --version", description: "Debian's python3-pip" },
+        Self {
+            probe: "command -v postgres && command -v redis-cli",
+            description: "postgres and redis-cli (`.ci/install DIR && . DIR/env`)",
+        },
+    ];
     /// The prerequisites of `.ci/old-releases`.
     pub(super) const OLD_RELEASES: &[Self] = &[
         Self::NAMESPACES,
-        Self {
-            probe: "grep -q bookworm /etc/os-release",
-            description: "Debian 12, whose packages have the affected releases",
-        },
+        Self::DEBIAN_12,
         Self { probe: "command -v micromamba", description: "micromamba" },
         Self { probe: "python3 -m pip --version", description: "Python with pip" },
         Self { probe: "command -v java", description: "Java" },

@@ -82,6 +82,12 @@ pub(super) const STAGES: &[Stage] = &[
         prerequisites: Prerequisite::OLD_RELEASES,
         run: |job| run_old_releases(job, &job.filters, if job.is_short { "1" } else { "3" }),
     },
+    Stage {
+        name: "engines",
+        about: "the crash tests of ci/examples/engines, with their published causes; filters: engines",
+        prerequisites: Prerequisite::ENGINES,
+        run: |job| run(release_script(job, "ci/examples/engines/run.py")?.args(&job.filters)),
+    },
 ];
 
 const SOAK_TESTS: &str =
@@ -214,15 +220,21 @@ fn run_targets(job: &Job<'_>) -> Result<()> {
 }
 
 fn run_old_releases(job: &Job<'_>, patterns: &[String], seeds: &str) -> Result<()> {
+    run(release_script(job, ".ci/old-releases")?.args(patterns).env("SCHISM_TEST_RUNS", seeds))
+}
+
+/// Returns a call of a script that tests third-party releases, with the directory for them as its
+/// first argument. Builds schism unless `SCHISM_TEST_BINARY` names a binary.
+fn release_script(job: &Job<'_>, path: &str) -> Result<Command> {
     let target = target_directory(job.root);
-    let mut script = Command::new(job.root.join(".ci/old-releases"));
+    let mut script = Command::new(job.root.join(path));
     if env::var_os("SCHISM_TEST_BINARY").is_none() {
         run(&mut cargo(job.root, "build --release --bin schism"))?;
         script.env("SCHISM_TEST_BINARY", target.join("release/schism"));
     }
     let directory = env::var_os("SCHISM_TEST_RELEASES");
     script.arg(directory.unwrap_or_else(|| target.join("old-releases").into()));
-    run(script.args(patterns).env("SCHISM_TEST_RUNS", seeds))
+    Ok(script)
 }
 
 /// Returns the parts that contain one of `filters`, or all if there are none. Each filter must match.
