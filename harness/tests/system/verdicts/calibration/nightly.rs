@@ -11,7 +11,7 @@ use super::{is_selected, objects, run_all, selected_launches, workspace_with_c_s
 use crate::workspace::project;
 
 #[test]
-#[ignore = "nightly"]
+#[ignore = "slow tier"]
 fn every_defect_is_found_at_the_first_attempt_nine_times_in_ten() {
     let seeds: usize = env::var("SCHISM_TEST_SEEDS").map_or(10, |it| it.parse().unwrap());
     let here = workspace_with_c_server();
