@@ -232,29 +232,17 @@ fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String
     workspace.try_schism("run suite.yaml --seed 1")
 }
 
-/// With default settings, a busy machine can miss the race for minutes. Here commits of odd keys overtake those that
-/// wait for the log, and replicas pause between the two. Neither changes the isolation of the primary.
-const WIDE_COMMIT_RACE: &str = r#"target:
-    like: postgres
-    files: { more.conf: "commit_siblings = 0\ncommit_delay = 20000\nrecovery_min_apply_delay = 30" }
-    setup:
-      - psql
-      - host={{ip}} user=schism dbname=postgres
-      - -c
-      - ALTER TABLE txn_register ADD CHECK (key % 2 = 0 OR set_config('synchronous_commit', 'off', true) = 'off')"#;
-
 #[test]
 #[ignore = "slow tier"]
 fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not() {
     require::target(&["postgres", "psql"]);
-    let widen = |suite: String| replaced(&suite, "target: postgres", WIDE_COMMIT_RACE);
-    let run = |time| embedded("postgres-long-fork", |suite| replaced(&widen(suite), "10s", time));
-    let mut runs = ["10s", "60s"].into_iter().map(run);
+    let run = |seed| Workspace::empty().try_schism(&format!("run postgres-long-fork --seed {seed}"));
+    let mut runs = (1..=7).map(run);
     let (code, output) = runs.find(|(code, _)| *code != Some(0)).expect("a run finds the race");
     assert_eq!(code, Some(1), "{output}");
     assert!(output.contains("(long fork)"), "{output}");
     let (code, output) = embedded("postgres-long-fork", |suite| {
-        replaced(&widen(suite), ", replica-reads: true", "")
+        replaced(&suite, ", replica-reads: true", "")
     });
     assert_eq!(code, Some(0), "{output}");
 }
