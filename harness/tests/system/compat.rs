@@ -96,9 +96,15 @@ fn every_plan_is_read() {
 fn a_plan_is_replayed() {
     let replay = |release| {
         let (here, plan) = (Workspace::new(), fixture(release, "plans/stale-reads.yaml"));
-        let output = here.command("replay --runs runs").arg(plan).output().unwrap();
-        // Whether the anomaly returns depends on timing, so any verdict will do.
-        assert!(matches!(output.status.code(), Some(0..=2)), "{output:?}");
+        // Whether the anomaly returns depends on timing.
+        let mut outputs =
+            (0..5).map(|_| here.command("replay --runs runs").arg(&plan).output().unwrap());
+        let output = outputs.find(|it| !matches!(it.status.code(), Some(0 | 2)));
+        assert_eq!(
+            output.as_ref().and_then(|it| it.status.code()),
+            Some(1),
+            "{release}: {output:?}"
+        );
     };
     std::thread::scope(|scope| {
         for release in RELEASES {
@@ -153,7 +159,12 @@ fn every_property_and_model_can_be_asked_for() {
     for (option, list) in [("-p", "promises.txt"), ("-m", "models.txt")] {
         for value in lines(list).iter().flat_map(|line| line.split_whitespace()).unique() {
             let output = run.command("check history.jsonl").args([option, value]).output().unwrap();
-            assert!(matches!(output.status.code(), Some(0..=2)), "{option} {value}: {output:?}");
+            // The history is a register's with a stale read. Most other checks do not apply to it.
+            let codes = if matches!(value, "linearizability" | "register") { 1..=1 } else { 0..=2 };
+            assert!(
+                output.status.code().is_some_and(|it| codes.contains(&it)),
+                "{option} {value}: {output:?}"
+            );
         }
     }
 }

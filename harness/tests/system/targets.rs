@@ -236,14 +236,14 @@ fn embedded(name: &str, edit: impl Fn(String) -> String) -> (Option<i32>, String
 #[ignore = "slow tier"]
 fn healthy_replicas_of_postgres_show_long_forks_and_its_primary_alone_does_not() {
     require::target(&["postgres", "psql"]);
-    let run = |seed| Workspace::empty().try_schism(&format!("run postgres-long-fork --seed {seed}"));
+    let run =
+        |seed| Workspace::empty().try_schism(&format!("run postgres-long-fork --seed {seed}"));
     let mut runs = (1..=7).map(run);
     let (code, output) = runs.find(|(code, _)| *code != Some(0)).expect("a run finds the race");
     assert_eq!(code, Some(1), "{output}");
     assert!(output.contains("(long fork)"), "{output}");
-    let (code, output) = embedded("postgres-long-fork", |suite| {
-        replaced(&suite, ", replica-reads: true", "")
-    });
+    let (code, output) =
+        embedded("postgres-long-fork", |suite| replaced(&suite, ", replica-reads: true", ""));
     assert_eq!(code, Some(0), "{output}");
 }
 
@@ -280,9 +280,14 @@ fn etcd_keeps_its_promises_whatever_the_faults_are() {
         let (found, said) = workspace.try_schism(&format!("run etcd-swarm --seed {seed}"));
         // A fault may have found nothing to strike; then not everything could be judged.
         assert!(matches!(found, Some(0 | 2)), "seed {seed}: {said}");
+        found == Some(0)
     };
     // They mostly wait.
-    std::thread::scope(|scope| (1..=5).for_each(|seed| drop(scope.spawn(move || run(seed)))));
+    let are_valid = std::thread::scope(|scope| {
+        [1, 2, 3, 4, 5].map(|seed| scope.spawn(move || run(seed))).map(|it| it.join().unwrap())
+    });
+    // On a busy machine, five clusters can starve each other.
+    assert!(are_valid.contains(&true) || (1..=5).any(run), "every run is unknown");
 }
 
 #[test]

@@ -45,6 +45,8 @@ auth: {{ users: {{ root: {{ passwords: [{}], rights: [admin] }} }} }}",
     // A busy machine may complete too few operations for a verdict.
     let output = bench.env("SCHISM_PASSWORD", "open sesame").output().unwrap();
     assert!(matches!(output.status.code(), Some(0 | 2)), "{output:?}");
+    // The benchmark has logged in and written its records.
+    assert_has(&run(format!("store export {at}")), r#""key":"own:"#);
     expect(here.program("grep").args(["-r", "sesame", "runs"]), 1);
 
     for (arguments, error) in [

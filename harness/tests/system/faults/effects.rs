@@ -203,7 +203,11 @@ fn no_end_that_a_fault_brought_about_passes_for_a_crash() {
     workspace.write("suite.yaml", BRIEF);
     let (code, output) = workspace.try_schism("run suite.yaml --seed 1");
     assert!(matches!(code, Some(0 | 2)) && !output.contains("node crash"), "{output}");
-    assert!(!workspace.history("brief").faults().is_empty());
+    assert!(workspace.history("brief").faults().iter().any(|it| it.bit), "{output}");
+    assert_eq!(
+        checker::Crashes.check(&workspace.history("brief")).verdict,
+        checker::Verdict::Valid
+    );
 }
 
 /// Writes are acknowledged before they are synced, and then all nodes lose their power.

@@ -21,11 +21,13 @@ fn count(share: &Value) -> u64 {
 #[ignore = "slow tier"]
 fn the_textbook_tradeoffs_are_measured() {
     let scratch = Scratch::new();
-    let output = scratch
-        .command(&format!("{SMALL} --w 1,3 --fault kill --rate 45 --lasting 2s"))
-        .output()
-        .unwrap();
-    let results = results(&scratch);
+    let line = format!("{SMALL} --w 1,3 --fault kill --rate 45 --lasting 2s");
+    let mut sweeps = (0..4).map(|_| (scratch.command(&line).output().unwrap(), results(&scratch)));
+    let is_measured =
+        |it: &Value| ["costs", "availability", "carts"].iter().all(|name| it[name][0].is_object());
+    let (output, results) = sweeps
+        .find(|(output, results)| output.status.code() != Some(2) || is_measured(results))
+        .expect("each experiment has a cell that is not unknown");
     // A busy machine may leave too few samples of a figure.
     let is_complete = results["gaps"][0].is_null();
     assert_eq!(output.status.code(), Some(if is_complete { 0 } else { 2 }), "{output:?}");
