@@ -29,6 +29,8 @@ jobs:
           # The API check reads earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The host's restriction also applies to ordinary users in this container.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev python3-pip xfsprogs
       - uses: mamba-org/setup-micromamba@v2
       - if: matrix.stage == 'kills' || matrix.stage == 'recording' || matrix.stage == 'engines'
