@@ -32,7 +32,11 @@ impl LargeFiles {
     pub(crate) fn new(recorder: RecorderOptions) -> LargeFiles {
         LargeFiles {
             copy: WorkingCopy::default(),
-            recorder: RecorderOptions { intercepts_file_calls: false, ..recorder },
+            recorder: RecorderOptions {
+                intercepts_file_calls: false,
+                only_contents: true,
+                ..recorder
+            },
             copy_time: None,
             check_time: Duration::ZERO,
             slow_checks: 0,

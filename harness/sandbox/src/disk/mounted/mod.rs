@@ -81,7 +81,7 @@ impl MountedDisk {
         buffers::map_lazily();
         let mut config = Config::default();
         config.acl = SessionACL::All;
-        config.n_threads = Some(THREADS);
+        config.n_threads = Some(if tree.records_only_contents() { 1 } else { THREADS });
         config.mount_options = vec![
             MountOption::FSName("schism".to_owned()),
             MountOption::DefaultPermissions,

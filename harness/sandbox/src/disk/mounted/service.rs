@@ -54,6 +54,9 @@ impl Service {
         operation: FileOperation,
         on: &[(INodeNo, Option<&OsStr>)],
     ) -> io::Result<()> {
+        if self.tree.records_only_contents() {
+            return Ok(());
+        }
         self.calls.attribute(thread);
         let paths = on.iter().map(|(id, name)| self.tree.path(id.0, *name)).collect();
         self.observer.admit(&Call { operation, paths })
@@ -66,6 +69,9 @@ impl Service {
         is_data_only: bool,
         sync: &dyn Fn(SyncScope) -> io::Result<()>,
     ) -> io::Result<()> {
+        if self.tree.records_only_contents() {
+            return self.tree.forget_changes(id.0);
+        }
         self.admit(thread, Fsync, &[(id, None)])?;
         self.calls.complete_sync(thread, id.0, is_data_only, sync)
     }

@@ -37,6 +37,8 @@ pub struct RecorderOptions {
     pub watches_outside: bool,
     /// Whether to intercept the calls that also work on FUSE alone: syncs of files, `mmap` and plain `open`.
     pub intercepts_file_calls: bool,
+    /// Whether syncs and callers are left out, because the reader needs only the final contents.
+    pub only_contents: bool,
     /// Decides how far each fsync commits the journal.
     pub disk_model: DiskModel,
 }
@@ -53,6 +55,7 @@ impl RecorderOptions {
             stacks: Vec::new(),
             watches_outside: false,
             intercepts_file_calls: true,
+            only_contents: false,
             disk_model: DiskModel::default(),
         }
     }

@@ -291,6 +291,16 @@ impl Tree {
         self.recorder.as_ref().is_some_and(|it| it.observes_system_calls)
     }
 
+    pub(in super::super) fn records_only_contents(&self) -> bool {
+        self.recorder.as_ref().is_some_and(|it| it.options.only_contents)
+    }
+
+    /// Frees the undo records of a file on a disk that never loses power.
+    pub(in super::super) fn forget_changes(&self, id: Id) -> io::Result<()> {
+        locked(&self.shared.ledger).forget(id);
+        self.commit(self.change_count())
+    }
+
     pub(in super::super) fn note_limit(&self, limit: &'static str) {
         self.state().limits.insert(limit);
     }
