@@ -44,16 +44,18 @@ CASES = [
         "lost `write db`": "wrong data",
         "hole in `write db.wal`": "wrong data",
     }, "--depth 1"),
+    Case("kuzu-index", "pip kuzu==0.11.3", {"crash after `write db`, with nothing lost": "duplicated primary key"},
+         "--depth 2 --by kill"),
     Case("sled", "cargo", {
         "lost `write db`": "lost commits",
         "lost `write conf`": "Read corrupted data",
-        "crash after `create snap.*.generating`, with nothing lost, during a recovery": "Read corrupted data",
+        "crash after `create snap.*.generating`, with nothing lost": "Read corrupted data",
     }, "--depth 1"),
-    Case("turso-normal", "pip pyturso==0.7.0", {"lost `write db-wal`": "wrong data"}),
+    Case("turso-normal", "pip pyturso==0.7.0", {"lost `write db-wal`": "Invalid page type"}),
     Case("unqlite", "pip unqlite==1.2.0", {"lost `write db_unqlite_journal`": "Page playback error"}),
     Case("zodb", "pip ZODB==6.4", {
         "crash after `rename Data.fs to Data.fs.old`, with nothing lost": "lost commits: found 0",
-        "lost `write Data.fs.pack`": "lost commits: found 0",
+        "hole in `write Data.fs`": "wrong data",
     }, "--depth 1"),
     Case("berkeley", "apt python3-bsddb3"),
     Case("leveldb", "pip plyvel==1.5.1"),
@@ -97,8 +99,9 @@ def environment(schism: Path, prefix: Path) -> dict[str, str]:
 
 def missing_causes(case: Case, report: Path) -> list[str]:
     causes = json.loads(report.read_text())["causes"]
-    found = {cause["title"]: "\n".join([cause["symptom"], *cause["other_symptoms"]]) for cause in causes}
-    return [f"{title} ({symptom})" for title, symptom in case.causes.items() if symptom not in found.get(title, "")]
+    found = [(cause["title"], text) for cause in causes for text in [cause["symptom"], *cause["other_symptoms"]]]
+    shown = {title for title, text in found if title in case.causes and case.causes[title] in text}
+    return [f"{title} ({symptom})" for title, symptom in case.causes.items() if title not in shown]
 
 
 def run(case: Case, schism: Path, directory: Path) -> str:

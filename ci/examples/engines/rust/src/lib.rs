@@ -83,8 +83,18 @@ fn check<E: Engine>(directory: &Path) -> Result<ExitCode> {
 
 /// Returns the rows that a commit writes: its number, an overwrite and a new row.
 fn changes(number: u8) -> Rows {
-    let value = vec![number; VALUE_BYTES[usize::from(number) % VALUE_BYTES.len()]];
-    Rows::from([(0, vec![number]), (number.div_ceil(2), value.clone()), (number, value)])
+    Rows::from([
+        (0, vec![number]),
+        (number.div_ceil(2), value(number + 1)),
+        (number, value(number)),
+    ])
+}
+
+/// Returns bytes that do not compress, so that they keep their size on disk.
+fn value(seed: u8) -> Vec<u8> {
+    let seed = usize::from(seed);
+    let offsets = 0..VALUE_BYTES[seed % VALUE_BYTES.len()];
+    offsets.map(|offset| (offset * (offset + seed) % 65_521).to_le_bytes()[0]).collect()
 }
 
 fn last_commit(rows: &Rows) -> u8 {
