@@ -283,9 +283,9 @@ impl NodeProcess {
         let failed = |source| self.system("inspect", source);
         let all = if self.is_contained { tree::pausable(self.pid) } else { self.processes() };
         let states = match &all.map_err(failed)?[..] {
-            [one] => proc_stat::states(*one).map_err(failed)?,
+            [one] if !self.is_contained => proc_stat::states(*one).map_err(failed)?,
             several => {
-                // One of several may have ended since it was listed.
+                // The container's init may have reaped a process since it was listed.
                 let all = several.iter().filter_map(|it| proc_stat::states(*it).ok());
                 let all: String = all.collect();
                 // The dead wait for a parent that may be stopped, and do nothing.
