@@ -73,10 +73,19 @@ rows:
     suite:
       cluster: { nodes: 2 }
       workloads: [{ workload: { register: { keys: 1, read-ratio: 0.7 } }, clients: 4, placement: per-node, rate: 50, timeout: 5s }]
-  - { fault: impair, options: { like: flaky }, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
-  - { fault: hold, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *pair }
+  - fault: impair
+    options: { like: flaky }
+    seconds: 2
+    defect: skips-unreachable-peer
+    found-by: lost-writes
+    launches: [dynamic]
+    # The fault blocks some clients, and others must still add.
+    suite: &many-clients
+      cluster: { nodes: 2 }
+      workloads: [{ workload: { set: { keys: 1, ops-per-key: 1000 } }, clients: 8, placement: per-node, rate: 50, timeout: 5s }]
+  - { fault: hold, seconds: 2, defect: skips-unreachable-peer, found-by: lost-writes, launches: [dynamic], suite: *many-clients }
   - { fault: reset, seconds: 2, defect: does-not-resend, found-by: lost-writes, survives: hold, launches: [replicator] }
-  - { fault: port-partition, options: { port: 7001 }, seconds: 3, defect: trusts-heartbeats, found-by: stale-reads, survives: hold, launches: [replicator] }
+  - { fault: port-partition, options: { port: 7001 }, seconds: 4, defect: trusts-heartbeats, found-by: stale-reads, survives: hold, launches: [replicator] }
   - { fault: client-partition, seconds: 3, defect: socket-timeout-is-fatal, found-by: crashes, launches: [dynamic] }
 
   # Clocks
@@ -94,8 +103,8 @@ rows:
   # Processes
   - { fault: kill, defect: saves-only-at-shutdown, found-by: lost-writes, survives: restart }
   - { fault: restart, defect: checkpoint-off-by-one, found-by: lost-writes, survives: kill }
-  - { fault: crash-loop, seconds: 3, defect: recovery-removes-log-early, found-by: lost-writes, survives: kill }
-  - { fault: slow-start, defect: eintr-aborts-recovery, found-by: crashes, survives: kill }
+  - { fault: crash-loop, seconds: 6, defect: recovery-removes-log-early, found-by: lost-writes, survives: kill }
+  - { fault: slow-start, seconds: 3, defect: eintr-aborts-recovery, found-by: crashes, survives: kill }
   - { fault: pause, defect: eintr-is-fatal, found-by: crashes, launches: [dynamic] }
   - { fault: out-of-files, defect: accept-error-is-fatal, found-by: crashes, launches: [dynamic] }
   - fault: command
@@ -129,10 +138,11 @@ rows:
     defect: ack-before-fsync
     found-by: lost-writes
     launches: [python]
-  - { fault: crash-point, defect: rewrites-in-place, found-by: lost-writes }
+  # A single crash may come just before the truncation, where it does no harm.
+  - { fault: crash-point, options: { every: 500ms, lasting: 500ms }, seconds: 4, defect: rewrites-in-place, found-by: lost-writes }
   - { fault: wipe, defect: trusts-empty-log, found-by: lost-writes, survives: kill, suite: *pair }
   - { fault: rollback, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: *pair }
-  - { fault: corruption, defect: trusts-nonempty-log, found-by: stale-reads, survives: kill, suite: *pair }
+  - { fault: corruption, seconds: 3, defect: trusts-nonempty-log, found-by: stale-reads, survives: kill, suite: *pair }
   - { fault: file-corruption, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: &trio { cluster: { nodes: 3 } } }
   - fault: crash-at
     options: { points: [log-torn] }
