@@ -24,7 +24,8 @@ pub(super) fn prepare(mut test: Value) -> Workspace {
 
 #[track_caller]
 pub(super) fn run(test: Value, options: &str, code: i32) -> Value {
-    search(&prepare(test), &format!("test.yaml --depth 2 {options}"), code)
+    let depth = if options.contains("--depth") { "" } else { "--depth 2" };
+    search(&prepare(test), &format!("test.yaml {depth} {options}"), code)
 }
 
 /// Requires that `test` is valid, and invalid with `mistake` in place of `correct`. Returns that report.

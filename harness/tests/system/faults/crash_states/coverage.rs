@@ -55,7 +55,8 @@ fn a_torn_write_can_be_the_only_one_that_survives() {
         "workload": "echo 1 >> log; sync log; dd if=new of=table bs=8k conv=notrunc,fsync; echo 1",
         "check": "[ -s log ] || cmp -s new table || { cmp old table; [ ! -s \"$OUTPUT\" ]; }",
     });
-    let report = find(&test, "", "sync log;", "");
+    // At a greater depth, the random sample would find it too.
+    let report = find(&test, "--depth 1", "sync log;", "");
     let both = cause(&report, "lost `write log` and torn `write table`");
     assert_has(&both["repair"].to_string(), "sync `log` after");
 }
