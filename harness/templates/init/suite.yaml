@@ -21,22 +21,22 @@ cluster:
 
 # With `per-node`, both sides of a partition get requests. `rate` is in operations per second.
 workloads:
-  - { workload: { register: { keys: 2, ops-per-key: 50 } }, clients: 12, placement: per-node, rate: 60, timeout: 3s }
+  - { workload: { register: { keys: 2, ops-per-key: 50 } }, clients: 12, placement: per-node, rate: 50, timeout: 3s }
   # Compare-and-sets race for one key, at first as fast as they can.
   - { workload: { cas-register: { keys: 1 } }, clients: 9, placement: per-node, rate: { 3s: 2000, 4s: 30 }, arrivals: closed-loop, timeout: 3s }
   # Each key is written once, so no overwrite hides a lost write.
-  - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 20, timeout: 3s }
+  - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 10, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
 phases: { warm-up: 4s, faults: 90s, recovery: 2s, quiesce: 30s }
 
 # `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
-  - power-loss: { at-once: all, every: 9s, lasting: 200ms }
-  - pause: { every: 5s, lasting: 2s }
-  - kill: { every: 4s, lasting: 500ms }
-  - partition: { shapes: [isolate, one-way], every: 3s, lasting: 3s }
-  - impair: { like: slow, every: 7s, lasting: 3s }
+  - power-loss: { at-once: all, every: 14s, lasting: 200ms }
+  - pause: { every: 7s, lasting: 2s }
+  - kill: { every: 7s, lasting: 500ms }
+  - partition: { shapes: [isolate, one-way], every: 4s, lasting: 4s }
+  - impair: { like: slow, at: 0s, lasting: 20s }
   # With a `leader` check, these take over. Their faults last until another leader is elected.
   - scenario: { name: power-loss-before-failover, at: 35s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: returning-leader, at: 50s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
