@@ -1,4 +1,5 @@
-//! Tests `must-elect-within` on the example server of `schism init`, whose primary is always n1.
+//! Tests `must-elect-within` on the example server of `schism init`, whose primary is always n1,
+//! and the failover scenarios on `raft.py`.
 
 use serde_json::{Value, json};
 
@@ -67,4 +68,59 @@ fn two_lasting_leaders_are_a_violation_only_with_a_deadline() {
 #[ignore = "slow tier"]
 fn a_leader_check_that_never_passes_does_not_accuse_the_server() {
     assert_has(&run(&suite("none"), 2), "no node ever passed");
+}
+
+/// Expects `scenario` to pass the correct Raft server, and to find `anomaly` with `defect`.
+fn assert_scenario_finds(scenario: &str, defect: &str, anomaly: &str) {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init", 0);
+    here.write("raft.py", include_str!("raft.py"));
+    let check = "exec <>/dev/tcp/$0/7000 && echo ROLE >&0 && read -t 2 role && [ $role = primary ]";
+    let mut suite = suite("");
+    suite["must-elect-within"] = json!("30s");
+    suite["cluster"]["target"]["leader"]["command"] = json!(["bash", "-c", check, "{{ip}}"]);
+    suite["workloads"] = json!([{
+        "workload": { "register": { "write-once": true } },
+        "clients": 12, "placement": "per-node", "rate": 40, "timeout": "3s",
+    }]);
+    // The deadline extends the scenario to one round.
+    suite["phases"]["faults"] = json!("1s");
+    suite["faults"] = json!([{ "scenario": { "name": scenario, "at": "0s", "lasting": "1s" } }]);
+    for defect in [defect, "none"] {
+        let start = "exec python3 raft.py {{ip}} {{data|quote}} $0 \
+                     {% for m in members %}{{m.ip}} {% endfor %}";
+        suite["cluster"]["target"]["start"] = json!(["sh", "-c", start, defect]);
+        here.write("suite.yaml", &suite.to_string());
+        // On a busy machine, an unplanned election can spoil the only round.
+        let has_expected_verdict = (1..=5).any(|seed| {
+            let (code, output) = here.try_schism(&format!("run suite.yaml --seed {seed}"));
+            assert!(defect != "none" || code != Some(1), "{output}");
+            if defect == "none" { code == Some(0) } else { output.contains(anomaly) }
+        });
+        assert!(has_expected_verdict, "{defect}: {}", here.read("runs/elections/latest/report.md"));
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_isolated_leader_must_not_read_locally() {
+    assert_scenario_finds("isolated-leader", "leader-reads-locally", "stale read of");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_returning_leader_needs_followers_that_remember_their_term() {
+    assert_scenario_finds("returning-leader", "forgets-term", "lost acknowledged write of");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_failover_after_a_power_loss_needs_the_fsync_of_followers() {
+    require::fuse();
+    assert_scenario_finds(
+        "power-loss-before-failover",
+        "follower-skips-fsync",
+        "lost acknowledged write of",
+    );
 }
