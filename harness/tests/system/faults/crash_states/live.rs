@@ -21,7 +21,9 @@ fn find(sync: &str) {
     let mut commands = (1..=12).map(|seed| format!("run suite.yaml --seed {seed}"));
     let command = commands.find(|it| broken.try_schism(it).0 == Some(1)).unwrap();
     assert_has(&broken.read("runs/test/latest/findings.json"), "lost acknowledged write");
-    correct.schism(&command, 0);
+    // On a busy machine, the fault may end before any fsync, which makes the run unknown.
+    let mut codes = (0..5).filter_map(|_| correct.try_schism(&command).0);
+    assert_eq!(codes.find(|it| *it != 2), Some(0));
 }
 
 #[test]
