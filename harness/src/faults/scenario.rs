@@ -32,6 +32,10 @@ fault_options! {
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
         timeout: Option<Duration>,
+        /// If no round is complete after `lasting`, the whole schedule waits up to this long for one; default: none.
+        #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+        #[schemars(with = "DurationText")]
+        overtime: Option<Duration>,
     }
 }
 
@@ -60,6 +64,7 @@ impl ScenarioSpec {
             seed,
             repeat: self.repeat,
             timeout: self.timeout,
+            overtime: self.overtime,
             round: None,
             live_tags: None,
             steps: self.steps().to_vec(),

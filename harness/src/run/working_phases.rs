@@ -312,6 +312,9 @@ impl<'r> Work<'_, 'r> {
             }
             sleep(FAST_POLL_INTERVAL).await;
             self.poll().await?;
+            if matches!(self.timeline.next_step(), Some(Step::End(_))) {
+                self.supervisor.nemesis.advance_scenario(&mut self.supervisor.cluster).await?;
+            }
             self.delay = earlier_delay + due.elapsed();
         }
         Ok(())
@@ -332,6 +335,11 @@ impl<'r> Work<'_, 'r> {
             }
             Some(Step::Begin(number)) if self.quiet.postpones(self.planned(number)?, waited) => {
                 Some("the end of a test command's quiet period".to_owned())
+            }
+            Some(Step::End(number))
+                if !is_futile && self.supervisor.nemesis.is_in_overtime(number, waited) =>
+            {
+                Some("a complete round of the scenario (`overtime`)".to_owned())
             }
             Some(Step::End(number))
                 if !is_futile && self.awaits_election(self.planned(number)?, waited) =>

@@ -31,7 +31,8 @@ follower-needs-snapshot:
 crash-during-catch-up:
   - pause-clients: second
   - start: { partition: { groups: [[second], [first, others]] } }
-  - await: { operations: { count: 10000, names: [update], at-most: 8s } }
+  - await: { operations: { count: 500, names: [update], at-most: 30s } }
+  - sleep: 2s
   - start: { crash-point: { nodes: second, prefer-rare: true } }
   - stop: partition
   - resume-clients: second

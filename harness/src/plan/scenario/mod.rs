@@ -48,6 +48,8 @@ pub struct ScenarioAct {
     pub(crate) repeat: bool,
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub(crate) timeout: Option<Duration>,
+    #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    pub(crate) overtime: Option<Duration>,
     /// Every round repeats the random choices of the round with this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) round: Option<usize>,

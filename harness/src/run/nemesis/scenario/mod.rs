@@ -7,6 +7,7 @@ mod trigger;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 use checker::{FaultWindow, Kind};
@@ -56,6 +57,12 @@ impl Nemesis {
     /// Whether `fault` is an active scenario that has not completed a round.
     pub(crate) fn lacks_round(&self, fault: u64) -> bool {
         self.scenarios.active.get(&fault).is_some_and(|it| it.completed == 0)
+    }
+
+    /// Whether `fault` is a scenario that may go on with its first round, when its end has been due for `waited`.
+    pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
+        let scenario = self.scenarios.active.get(&fault).filter(|it| it.completed == 0);
+        scenario.and_then(|it| it.act.overtime).is_some_and(|limit| waited < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {

@@ -35,10 +35,11 @@ fn an_event_that_never_comes_makes_the_run_unknown_and_names_its_step() {
 }
 
 #[test]
-#[ignore = "slow tier"]
-fn a_wait_that_the_request_rate_cannot_satisfy_ends_at_its_limit() {
-    let steps = "await: { operations: { count: 10000, at-most: 100ms } }, start: { kill: {} }";
-    let run = run(&scenario(1, "", "10s", steps), 0);
+fn a_slow_round_ends_in_overtime_and_its_wait_at_the_limit() {
+    let steps = "await: { operations: { count: 10000, at-most: 500ms } }, start: { kill: {} }";
+    let mut suite = scenario(1, "", "100ms", steps);
+    suite["faults"][0]["scenario"]["overtime"] = "1m".into();
+    let run = run(&suite, 0);
     assert!(fault(&run, "kill").bit);
     assert_has(&history(&run), "full wait for 10000 operations");
 }
