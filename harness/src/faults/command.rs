@@ -132,7 +132,11 @@ impl Fault for Command {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
-            let message = "must select one of `cluster.target.actions`, and replaces `run`";
+            let message = if spec.action.is_some() && spec.run.is_empty() {
+                "needs a matching entry in `cluster.target.actions`"
+            } else {
+                "must select one of `cluster.target.actions`, and replaces `run`"
+            };
             return Err(Mistake::at(&[at, &["action".into()]].concat(), message));
         }
         let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));

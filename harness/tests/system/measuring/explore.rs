@@ -215,9 +215,9 @@ cluster:
     start: [python3, -S, server.py, "{{ip}}", "{{members[0].ip}}", "{{data}}", MODE]
     leader: { command: [test, "{{node}}", "=", n1] }
     client: { command: [python3, -S, client.py] }
-workloads: [{ workload: { register: { checkers: [linearizability] } }, clients: 3, rate: 40, timeout: 5s }]
-phases: { warm-up: 4s, faults: 5s, recovery: 1s, quiesce: 5s }
-timeouts: { recovery: 5s }
+workloads: [{ workload: { register: { checkers: [linearizability] } }, clients: 3, rate: 120, timeout: 5s }]
+phases: { warm-up: 4s, faults: 5s, recovery: 1s, quiesce: 3s }
+timeouts: { recovery: 3s }
 faults: [{ partition: { shapes: [isolate], every: 1s, lasting: 1s } }, { kill: { every: 1s, lasting: 1s } }]
 "#;
     let scratch = Scratch::new();

@@ -4,6 +4,8 @@
 //! One that may be killed at any time may be killed at a file operation. Nothing implies a loss of data. An entry that
 //! names its nodes implies nothing, but one that hits the leader does, because any node may lead.
 
+use std::cmp::Reverse;
+
 use itertools::Itertools as _;
 use serde_json::json;
 
@@ -54,7 +56,9 @@ pub(super) fn is_implied(fault: &FaultSpec, given: &Suite) -> bool {
 /// Returns the entries that `given` lacks to imply `fault`, such as "`wipe`".
 pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
     let own = given.faults.iter().flat_map(parts).filter(|it| may_hit_any_node(it)).collect_vec();
-    let lacking = parts(fault).into_iter().filter_map(|part| {
+    // Of each kind, the entry with the most victims covers the others.
+    let needed = parts(fault).into_iter().sorted_by_key(|it| Reverse(extent(it) as u8));
+    let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
         // The target declares its actions as safe.
         if part.kind() == "command" {
             return given.faults.is_empty().then(|| "any fault".to_owned());

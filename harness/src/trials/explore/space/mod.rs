@@ -197,8 +197,9 @@ impl Space {
 fn require_recovery(suite: &mut Suite) {
     let mut strict = Suite { must_recover: true, ..suite.clone() };
     if !suite.must_recover {
-        // The user has not chosen `quiesce` as a deadline.
-        strict.phases.quiesce = suite.phases.quiesce.max(suite.recovery_timeout());
+        // The user has not chosen these times as deadlines, and a slow node is not a lost one.
+        strict.phases.quiesce = suite.phases.quiesce * 2;
+        strict.timeouts.recovery = suite.timeouts.recovery.map(|it| it * 2);
     }
     let is_external = !suite.cluster.supports(Capability::Instrumented);
     if is_external && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {

@@ -72,7 +72,7 @@ pub(super) fn add_adapted(
         choices.labelled("scenario", offers.iter().map(|it| (&it.label, it)));
     let lasting = spec.pace().lasting.max(time_for_failovers(given));
     let mut steps = LIBRARY[label].clone();
-    limit_waits(&mut steps, lasting);
+    limit_waits(&mut steps, lasting * 4 / 5);
     for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
         // With the same point in every round, a run shows one failure, and a replay repeats it.
         let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
@@ -87,9 +87,11 @@ pub(super) fn add_adapted(
         // `first` is then the leader, and `second` a follower.
         steps.insert(0, ScenarioStep::Await(Trigger::Leader));
     }
-    let lasting = format!("{}ms", lasting.as_millis());
-    let keys =
-        json!({ "name": label, "steps": steps, "repeat": true, "at": "0s", "lasting": lasting });
+    let [lasting, overtime] = [lasting, lasting * 2].map(|it| format!("{}ms", it.as_millis()));
+    let keys = json!({
+        "name": label, "steps": steps, "repeat": true,
+        "at": "0s", "lasting": lasting, "overtime": overtime,
+    });
     pin_clients(suite);
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with(suite, parsed(json!({ "scenario": keys })));
@@ -101,13 +103,11 @@ fn time_for_failovers(given: &Suite) -> Duration {
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 
-/// Limits waits to the operations that clients complete in a share of `lasting`, so that a round ends at any rate.
-fn limit_waits(steps: &mut [ScenarioStep], lasting: Duration) {
-    let awaits = steps.iter().filter(|it| matches!(it, ScenarioStep::Await(_))).count();
-    let share = if awaits == 1 { lasting * 4 / 5 } else { lasting / 5 };
+/// Limits waits to the operations that clients complete in `limit`, so that a round ends at any rate.
+fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
     for step in steps {
         if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
-            at_most.get_or_insert(share);
+            at_most.get_or_insert(limit);
         }
     }
 }

@@ -261,7 +261,7 @@ fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let catch_ups = steps("crash-during-catch-up");
     assert_eq!(catch_ups[0][0]["await"], "leader");
     assert_eq!(
-        catch_ups.iter().map(|it| &it[4]["start"]["crash-point"]["nth"]).join(" "),
+        catch_ups.iter().map(|it| &it[5]["start"]["crash-point"]["nth"]).join(" "),
         "1 2 3 4 5"
     );
 }
@@ -278,7 +278,7 @@ fn some_random_runs_aim_at_the_leader_and_some_abandon_requests() {
 fn a_run_must_recover_unless_its_suite_expects_no_recovery() {
     let mut space = of("etcd");
     let suite = drawn(&space, 1, None).0.suite;
-    assert!(suite.must_recover && suite.phases.quiesce == suite.recovery_timeout());
+    assert!(suite.must_recover && suite.phases.quiesce == space.suites[0].phases.quiesce * 2);
     space.suites[0].expect_recovery = Some(false);
     assert!(!drawn(&space, 1, None).0.suite.must_recover);
 }
