@@ -17,6 +17,8 @@ use crate::plan::targets::Capability;
 const RATE: f64 = 400.0;
 /// The share of updates that clients abandon. Each stays indeterminate, so many more would weaken the checks.
 const ABANDONED: f64 = 0.05;
+/// Each may cost the start of a client process.
+const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
 /// Refuses a suite with a workload of whose promises none would be checked.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
@@ -62,7 +64,8 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
 pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     let mut abandoning = suite.clone();
     for load in &mut abandoning.workloads {
-        load.abandon.get_or_insert(ABANDONED);
+        let rate = load.rate.as_ref().map_or(RATE, Rate::highest);
+        load.abandon.get_or_insert(ABANDONED.min(ABANDONED_PER_SECOND_MAX / rate));
     }
     if validate_suite(&abandoning).is_ok() && choices.one_in("clients abandon requests", 4) {
         *suite = abandoning;
