@@ -164,7 +164,7 @@ fn operation_span(name: &str, operation: &Operation) -> Span {
             Outcome::Ok(_) => "write",
             Outcome::Info | Outcome::Fail => "unconfirmed",
         },
-        label: printable::one_line(format!("{name} {}", wording::operation(operation)).trim(), 40),
+        label: printable::one_line(format!("{name} {}", wording::operation(operation)).trim(), 48),
         window: Window { from: operation.began.cast_signed(), to: end },
     }
 }

@@ -118,9 +118,9 @@ impl KeyContext {
     /// Returns its operations by invocation, each with its role.
     fn operations(&self) -> Vec<(&'static str, &Operation)> {
         let mut operations =
-            vec![("acknowledged", &self.update), ("first bad read", &self.first_bad_read)];
+            vec![("acknowledged update", &self.update), ("first bad read", &self.first_bad_read)];
         operations.extend(self.last_good_read.iter().map(|it| ("last good read", it)));
-        operations.extend(self.indeterminate.iter().map(|it| ("indeterminate", it)));
+        operations.extend(self.indeterminate.iter().map(|it| ("indeterminate update", it)));
         operations.sort_by_key(|(_, it)| it.invoked);
         operations
     }

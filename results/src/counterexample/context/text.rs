@@ -75,7 +75,8 @@ impl KeyContext {
             (true, true) if extent.is_everywhere() => ": it is gone everywhere".to_owned(),
             (true, true) => format!(", and the copy on {} is unknown", list(&extent.unread)),
             (false, true) if extent.is_everywhere() => {
-                ", and no later read returned it: it is gone everywhere".to_owned()
+                ", and no later read returned it: it is gone everywhere. A later write can hide that \
+                 from lost-writes, which checks only the final values".to_owned()
             }
             (false, true) if extent.unread.is_empty() => {
                 ", and no later read returned it".to_owned()
