@@ -60,8 +60,8 @@ files:
       echo "$leader" > "$data/follows"
       sync "$data/follows"
     fi
-    # A crash during a start can leave this file empty, and PostgreSQL then asks for its removal.
-    [ -s "$data/postmaster.pid" ] || rm -f "$data/postmaster.pid"
+    # A crash during a start can leave this file empty or full of zeros, and PostgreSQL then refuses to start.
+    grep -qs '[0-9]' "$data/postmaster.pid" || rm -f "$data/postmaster.pid"
     exec "$bin/postgres" -D "$data" -c config_file={{home|quote}}/postgresql.conf \
       -c primary_conninfo="host=$leader port={{port}} user=schism application_name={{node}}"
   promote.sh: |
