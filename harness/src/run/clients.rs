@@ -170,8 +170,9 @@ impl Clients {
 /// Returns the values of all clients that answer.
 async fn read_copies(clients: &mut Vec<Box<dyn Client>>, read: &Invocation) -> Vec<Value> {
     let mut copies = Vec::new();
-    for client in clients.iter_mut() {
-        if let Completion::Ok(value, _) = client.invoke(read).await {
+    let replies: Vec<_> = clients.iter_mut().map(|client| client.invoke(read)).collect();
+    for reply in join_all(replies).await {
+        if let Completion::Ok(value, _) = reply {
             copies.push(value);
         }
     }
