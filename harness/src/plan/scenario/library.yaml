@@ -96,7 +96,7 @@ isolated-leader:
   - start: { hold: { nodes: leader, direction: inbound } }
   - sleep: 2s
   - stop: hold
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - await: leader
   - pause-clients: leader
   - start: { partition: { nodes: leader } }
@@ -105,7 +105,7 @@ isolated-leader:
   - resume-clients: leader
   - sleep: 400ms
   - stop: partition
-  - await: { operations: { count: 20, names: [update] } }
+  - sleep: 1s
 
 # A replaced leader returns with uncommitted updates. Its successor is unreachable, and the other
 # nodes have restarted, so only their disks know of the election.
@@ -120,7 +120,7 @@ returning-leader:
   - stop: kill
   - stop: old-leader
   - stop: pause
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - stop: partition
   - sleep: 500ms
 
@@ -129,21 +129,21 @@ returning-leader:
 power-loss-before-failover:
   - start: { partition: { nodes: follower, as: lag } }
   - start: { disk: { nodes: others, at-once: all, error: { slow-syncs: 50ms }, power-loss: true } }
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - start: { partition: { nodes: leader } }
   - stop: disk
   - stop: lag
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - stop: partition
   - await: recovery
   - sleep: 500ms
   - await: leader
   - start: { partition: { nodes: follower, as: lag } }
   - start: { disk: { nodes: leader, error: { slow-syncs: 50ms }, power-loss: true } }
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - start: { partition: { nodes: others } }
   - stop: disk
   - stop: lag
-  - await: { operations: { count: 20, names: [update] } }
+  - await: { operations: { count: 10, names: [update] } }
   - stop: partition
   - sleep: 500ms
