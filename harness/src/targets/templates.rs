@@ -198,5 +198,9 @@ fn describe_error(
         return format!("there is no value `{name}`; there are {known}");
     }
     let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();
-    format!("{}{detail}; there are the values {known}", error.kind())
+    format!(
+        "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
+        error.kind(),
+        error.line().unwrap_or(1)
+    )
 }

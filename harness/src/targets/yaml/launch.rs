@@ -116,6 +116,12 @@ impl Templates {
         field: &str,
         map: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, Mistake> {
-        map.iter().map(|(name, text)| Ok((name.clone(), self.text(field, text)?))).collect()
+        let mut rendered = BTreeMap::new();
+        for (name, text) in map {
+            let locate =
+                |it: Mistake| Mistake::at(steps!["target", field, name.as_str()], it.message);
+            rendered.insert(name.clone(), self.text(field, text).map_err(locate)?);
+        }
+        Ok(rendered)
     }
 }

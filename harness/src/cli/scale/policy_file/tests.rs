@@ -67,7 +67,7 @@ fn every_mistake_is_named() {
         ("shrink: 800", "shrink: 2000", "scale.operations.shrink: must be below `grow`"),
         ("      join: true\n", "", "target.files.node.yaml: does not ask to join"),
         ("node: {{node}}\n", "node: n9\n", "target.files.node.yaml: configures n9, not n4"),
-        ("port + 1", "prt + 1", "target.files: there is no value `prt`"),
+        ("port + 1", "prt + 1", "target.files.node.yaml: there is no value `prt`"),
         ("{{ip}}:{{port}}", "{{ip}}:7000", "does not have n4 among its members"),
         ("keyspaces:", "keyspace:", "unknown field `keyspace`"),
         ("    node.yaml:", "    other.yaml:", "target: has no configuration for the nodes"),

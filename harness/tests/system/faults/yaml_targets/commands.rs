@@ -49,6 +49,13 @@ fn a_matching_log_line_is_a_violation() {
 }
 
 #[test]
+fn a_mistake_in_the_environment_names_its_variable() {
+    let mut suite = suite(1, "", "");
+    suite["cluster"]["target"]["environment"] = json!({ "A": "1", "B": "{{members[0].data}}" });
+    assert_refused(&suite, "environment.B: undefined value");
+}
+
+#[test]
 fn mistakes_in_commands_and_patterns_are_refused() {
     assert_refused(&with_command("", "run: []"), "command.run: names no program");
     assert_refused(
