@@ -35,6 +35,7 @@ class Case:
 
 
 CASES = [
+    Case("berkeley", "apt python3-bsddb3", {"lost `write __db.*.*`": "DB_RUNRECOVERY"}),
     Case("duckdb", "pip duckdb==2.0.1", {
         "torn `write db`": "Corrupt database file",
         "hole in `write db.wal`": "Corrupt WAL file",
@@ -46,6 +47,8 @@ CASES = [
     }, "--depth 1"),
     Case("kuzu-index", "pip kuzu==0.11.3", {"crash after `write db`, with nothing lost": "duplicated primary key"},
          "--depth 2 --by kill"),
+    Case("libmdbx", "pip libmdbx==0.3.2", {"lost `write mdbx.dat`": "MDBX_CORRUPTED"}),
+    Case("rocksdb", "pip rocksdict==0.3.29", {"hole in `write MANIFEST-*`": "checksum mismatch"}, "--depth 1"),
     Case("sled", "cargo", {
         "lost `write db`": "lost commits",
         "lost `write conf`": "Read corrupted data",
@@ -57,13 +60,10 @@ CASES = [
         "crash after `rename Data.fs to Data.fs.old`, with nothing lost": "lost commits: found 0",
         "hole in `write Data.fs`": "wrong data",
     }, "--depth 1"),
-    Case("berkeley", "apt python3-bsddb3"),
     Case("leveldb", "pip plyvel==1.5.1"),
-    Case("libmdbx", "pip libmdbx==0.3.2"),
     Case("lmdb", "pip lmdb==3.1.0"),
     Case("postgres", options=""),
     Case("redb", "cargo"),
-    Case("rocksdb", "pip rocksdict==0.3.29"),
     Case("sqlite", "pip apsw==3.55.0.0"),
     Case("store"),
     Case("tdb", "apt python3-tdb libtdb1"),
