@@ -118,14 +118,20 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.confirmed_for > self.deadline.unwrap_or(MENTION_AFTER)
+        suspicion.longest > self.deadline.unwrap_or(MENTION_AFTER)
     }
 
     fn record(&self, suspicion: &Suspicion) -> Result<()> {
+        let duration = suspicion.confirmed_at - suspicion.since;
         if !self.is_overdue(suspicion) {
+            if self.deadline.is_some_and(|it| duration > it) {
+                self.recorder.lacks_evidence(&format!(
+                    "an election took {duration:.1?}, but the machine was too busy to decide \
+                     `must-elect-within`"
+                ))?;
+            }
             return Ok(());
         }
-        let duration = suspicion.confirmed_at - suspicion.since;
         if self.deadline.is_none() {
             return self.recorder.not_checked(&format!(
                 "two leaders: {} each claimed to lead for {duration:.0?} while they were \

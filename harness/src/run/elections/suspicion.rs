@@ -14,6 +14,9 @@ use crate::cluster::tasks::JoinSet;
 const QUERY_PAUSE: Duration = Duration::from_millis(500);
 /// A longer gap between two answers counts as this much, because the machine may have stalled.
 const GAP_MAX: Duration = Duration::from_secs(2);
+/// A short delay can spoil a whole round of votes, so waits for a CPU weigh more than their length.
+/// Nodes that wait for a tenth of the time never miss the deadline.
+const CPU_WAIT_WEIGHT: u32 = 10;
 
 pub(super) struct Suspicion {
     pub(super) majority: Vec<String>,
@@ -22,7 +25,9 @@ pub(super) struct Suspicion {
     pub(super) since: Instant,
     pub(super) confirmed_at: Instant,
     /// The time between consecutive confirmations, without the nodes' waits for a CPU.
-    pub(super) confirmed_for: Duration,
+    confirmed_for: Duration,
+    /// The maximum of `confirmed_for`.
+    pub(super) longest: Duration,
     /// Whether each of the leaders has other data, so that they are no rivals.
     pub(super) has_separate_shards: bool,
     /// The CPU waits at the last query. `None`: that query confirmed nothing.
@@ -32,12 +37,14 @@ pub(super) struct Suspicion {
 
 impl Suspicion {
     pub(super) fn new(majority: Vec<String>, leaders: Vec<String>) -> Suspicion {
+        let now = Instant::now();
         Suspicion {
             majority,
             leaders,
-            since: Instant::now(),
-            confirmed_at: Instant::now(),
+            since: now,
+            confirmed_at: now,
             confirmed_for: Duration::ZERO,
+            longest: Duration::ZERO,
             has_separate_shards: false,
             waits: None,
             query: JoinSet::default(),
@@ -74,8 +81,11 @@ impl Suspicion {
             && self.leaders.iter().map(|it| &standings[it].group).all_unique();
         if let Some(before) = before {
             let gap = (now - self.confirmed_at).min(GAP_MAX);
-            self.confirmed_for += gap.saturating_sub(longest_wait(&before, &waits));
-        } else if self.confirmed_for.is_zero() {
+            let weight = if self.leaders.is_empty() { CPU_WAIT_WEIGHT } else { 1 };
+            let excused = longest_wait(&before, &waits) * weight;
+            self.confirmed_for = (self.confirmed_for + gap).saturating_sub(excused);
+            self.longest = self.longest.max(self.confirmed_for);
+        } else if self.since == self.confirmed_at {
             self.since = now;
         }
         self.confirmed_at = now;
@@ -100,10 +110,11 @@ mod tests {
         for (now_ms, answers, waited_ms, confirmed_ms) in [
             (500, 2, 0, 0),
             (1000, 2, 0, 500),
-            (1500, 2, 400, 600),
-            (2000, 1, 400, 600),
-            (2500, 2, 400, 600),
-            (60_000, 2, 400, 2600),
+            (1500, 2, 40, 600),
+            (2000, 1, 40, 600),
+            (2500, 2, 40, 600),
+            (60_000, 2, 40, 2600),
+            (60_500, 2, 240, 1100),
         ] {
             let standings = nodes().into_iter().take(answers).map(|it| (it, Standing::default()));
             let waits = Counts::from([("n1".to_owned(), (1, Duration::from_millis(waited_ms)))]);

@@ -38,6 +38,8 @@ fn run(suite: &Value, code: i32) -> String {
 #[ignore = "slow tier"]
 fn a_fault_of_the_leader_lasts_until_the_majority_has_missed_its_deadline() {
     let mut suite = suite("n1");
+    // Idle nodes do not wait for a CPU, which would excuse them.
+    suite["workloads"][0]["placement"] = json!({ "nodes": ["n1"] });
     suite["phases"]["faults"] = json!("3s");
     suite["faults"] = json!([{ "kill": { "nodes": "leader", "at": "0s", "lasting": "3s" } }]);
     assert_has(&run(&suite, 1), "A majority (n2, n3) was running and connected, but none of them");
