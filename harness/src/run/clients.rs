@@ -10,7 +10,8 @@ use checker::{Function, History, Value};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 use workloads::{
-    BrokenClient, Client, Completion, Connector, Driver, Invocation, Unsupported, Workload,
+    BrokenClient, Client, Completion, Connector, Datatype, Driver, Invocation, Unsupported,
+    Workload,
 };
 
 use super::GLANCE;
@@ -80,6 +81,14 @@ impl Clients {
         let nodes = self.addresses();
         let connector = workloads::connector(workload, &*self.driver, &nodes);
         self.bounded(connector)
+    }
+
+    /// Keeps a multiplexing client's process running until the result is dropped. Clients of other
+    /// datatypes are replaced at each step, because they may hold locks or messages.
+    pub(super) fn keep_process(&self) -> Option<Arc<dyn Connector>> {
+        let mut datatypes = self.workloads.iter().map(|it| it.datatype());
+        let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
+        self.workloads.first().filter(|_| is_stateless).map(|it| self.connector(&**it))
     }
 
     /// Returns the connector for the final reads of a workload.

@@ -55,11 +55,15 @@ impl<'r> Conductor<'r> {
             .not_checked
             .iter()
             .try_for_each(|it| recorder.not_checked(it))?;
+        let client_process = clients.keep_process();
         supervisor.cluster.supervising(clients.can_connect()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
+        // A request that has timed out must not take effect during the final reads.
+        drop(client_process);
+        let _client_process = clients.keep_process();
         if plan.suite.workloads.is_empty() {
             supervisor.elections.record_remaining()?;
             return await_stable_nodes(supervisor).await;

@@ -86,6 +86,19 @@ fn the_example_server_survives_power_losses_only_with_its_fsync() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn the_client_starts_once_for_the_workloads_and_once_for_the_final_reads() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init --tutorial", 0);
+    here.write("suite.yaml", &here.read("suite.yaml").replace("faults: 6s", "faults: 0s"));
+    let count = "print('start', file=open('starts', 'a'), flush=True)\n";
+    here.write("client.py", &format!("{count}{}", here.read("client.py")));
+    here.schism("run suite.yaml --seed 1", 0);
+    assert_eq!(here.read("starts").lines().count(), 2);
+}
+
+#[test]
 fn a_failed_build_ends_the_run_without_a_verdict() {
     let here = Workspace::new();
     let target =
