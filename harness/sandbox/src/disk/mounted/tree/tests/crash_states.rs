@@ -280,8 +280,8 @@ fn the_sync_of_a_range_keeps_its_bytes_and_leaves_the_others_unsynced() {
         let page = written.len().min(4096)..written.len().min(8192);
         assert!(left[page.clone()] == written[page.clone()], "seed {seed}");
         if remains == Remains::Nothing {
-            assert!(left[..3000] == [9; 3000], "seed {seed}");
-            assert!(left[page.end..].iter().all(|it| *it == 0), "seed {seed}");
+            // The later sectors have appended data, which may reach the disk with the length.
+            assert!(left[..2560] == [9; 2560], "seed {seed}");
         }
     }
     assert!(lost_bytes > 0);
