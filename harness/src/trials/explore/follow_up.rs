@@ -11,7 +11,7 @@ use super::Explorer;
 use crate::trials::shrink::{Shrink, Wanted, faults_of, told};
 use crate::trials::{Kind, read_plan};
 
-/// How often a plan is run, all at once, to see whether it shows the bug.
+/// How often a plan is run to see whether it shows the bug.
 const TRIES: usize = 3;
 /// The time for shrinking one bug. `schism shrink` can be given more.
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
@@ -78,8 +78,10 @@ fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let kind = Kind { checker: bug.checker.clone(), anomaly: bug.anomaly.clone() };
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     let crash = Crashes::signature(&bug.because);
-    let shown =
-        explorer.run_executor().count_anomaly(&plan, &kind, crash.as_deref(), TRIES, &scratch)?;
+    // Replays side by side would slow the runs of the search, which have deadlines.
+    let replay =
+        |_| explorer.run_executor().count_anomaly(&plan, &kind, crash.as_deref(), 1, &scratch);
+    let shown = (0..TRIES).map(replay).sum::<Result<usize>>()?;
     Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
 }
 

@@ -144,10 +144,11 @@ impl<'s> Search<'s> {
     }
 
     fn execute(&self) -> Result<()> {
+        let opening = &space::Opening::of(&self.state().space);
         let result = std::thread::scope(|scope| {
-            let (new_bug, new_bugs) = mpsc::channel();
-            scope.spawn(move || self.follow_up(&new_bugs));
-            let result = self.run_attempts(&new_bug);
+            let (run_ended, ended_runs) = mpsc::channel();
+            scope.spawn(move || self.follow_up(opening, &ended_runs));
+            let result = self.run_attempts(opening, &run_ended);
             status_line::clear();
             result
         });
@@ -160,15 +161,14 @@ impl<'s> Search<'s> {
         }
     }
 
-    fn run_attempts(&self, new_bug: &Sender<()>) -> Result<()> {
+    fn run_attempts(&self, opening: &space::Opening, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
-        let opening = space::Opening::of(&self.state().space);
         for note in &opening.notes {
             (explorer.report)(note);
         }
         let attempts = (0..explorer.seeds.map_or(u64::MAX, Seeds::count)).map(|_| {
             let mut state = self.state();
-            let (plan, choices) = state.draw(&opening);
+            let (plan, choices) = state.draw(opening);
             Attempt { plan, choices, scratch: explorer.scratch().join(state.drawn.to_string()) }
         });
         let work = |attempt: &Attempt| match executor.run_plan(&attempt.plan, &attempt.scratch) {
@@ -178,7 +178,7 @@ impl<'s> Search<'s> {
         let mut errors = 0;
         let on_result = |attempt, outcome: Result<Outcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&attempt, outcome, new_bug)?;
+            self.count(&attempt, outcome, run_ended)?;
             ensure!(
                 errors < ERRORS_MAX,
                 "gave up after {ERRORS_MAX} runs in a row that did not complete"
@@ -197,7 +197,7 @@ impl<'s> Search<'s> {
         &self,
         attempt: &Attempt,
         outcome: Result<Outcome>,
-        new_bug: &Sender<()>,
+        run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
         let known = state.results.bugs.len();
@@ -211,13 +211,16 @@ impl<'s> Search<'s> {
             if explorer.fail_fast {
                 explorer.executor.stop(Stop::Failure);
             }
-            new_bug.send(()).ok();
         }
+        run_ended.send(()).ok();
         state.save(&explorer.home)
     }
 
-    /// Repeats and shrinks bugs until the executor stops, or until none is left and `new_bugs` has closed.
-    fn follow_up(&self, new_bugs: &Receiver<()>) {
+    /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
+    fn follow_up(&self, opening: &space::Opening, ended_runs: &Receiver<()>) {
+        // The opening finds the most bugs for its time, so it has the machine to itself.
+        let is_opening = || self.state().results.runs() < opening.recipes.len() as u64;
+        while is_opening() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
             let open = bugs.iter().enumerate().filter(|(_, bug)| bug.smallest.is_none());
@@ -228,7 +231,7 @@ impl<'s> Search<'s> {
                 step.apply_to(&mut state.results.bugs[index], self.explorer);
                 // A lasting error is reported by the next save.
                 let _ = state.save(&self.explorer.home);
-            } else if new_bugs.recv().is_err() {
+            } else if ended_runs.recv().is_err() {
                 return;
             }
         }

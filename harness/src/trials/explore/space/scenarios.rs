@@ -15,8 +15,9 @@ use crate::plan::targets::Capability;
 /// The choice of the rare file operation before which a node crashes.
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
-/// The opening has a run for each of the first rare operations. Replacing a file takes up to five.
-const OPENING_DEPTH: u64 = 5;
+/// The opening has a run for each of the first rare operations. Replacing a file takes up to five, and
+/// frequent operations before them may add up to one.
+const OPENING_DEPTH: u64 = 6;
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {

@@ -262,7 +262,7 @@ fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     assert_eq!(catch_ups[0][0]["await"], "leader");
     assert_eq!(
         catch_ups.iter().map(|it| &it[5]["start"]["crash-point"]["nth"]).join(" "),
-        "1 2 3 4 5"
+        "1 2 3 4 5 6"
     );
 }
 
