@@ -57,13 +57,14 @@ impl Abandonment {
         client: &PlannedClient,
         worker: usize,
     ) -> Option<Abandoner> {
+        let mut rng = Seed(plan.seed).stream(&format!("abandon/{worker}"));
         let choice = if plan.script.iter().any(|it| it.abandon) {
             let lines = plan.script.iter().filter(|it| it.client == client.client);
             Choice::Scripted(lines.map(|it| it.abandon).collect())
         } else {
-            Choice::Random { share: plan.suite.workloads[client.workload].abandon?, is_next: false }
+            let share = plan.suite.workloads[client.workload].abandon?;
+Choice::Random { share, is_next: rng.random_bool(share) }
         };
-        let rng = Seed(plan.seed).stream(&format!("abandon/{worker}"));
         Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), choice, rng })
     }
 
@@ -92,7 +93,7 @@ impl Abandoner {
     /// Whether the worker needs a connection that it can abandon.
     pub(super) fn is_armed(&self) -> bool {
         match &self.choice {
-            Choice::Random { is_next, .. } => *is_next && self.workload.is_active.load(Relaxed),
+            Choice::Random { is_next, .. } => *is_next,
             Choice::Scripted(lines) => lines.contains(&true),
         }
     }
