@@ -63,7 +63,7 @@ impl Abandonment {
             Choice::Scripted(lines.map(|it| it.abandon).collect())
         } else {
             let share = plan.suite.workloads[client.workload].abandon?;
-Choice::Random { share, is_next: rng.random_bool(share) }
+            Choice::Random { share, is_next: rng.random_bool(share) }
         };
         Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), choice, rng })
     }

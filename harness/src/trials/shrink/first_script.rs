@@ -71,3 +71,41 @@ fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Sto
     stories.retain(|it| !it.operations.is_empty());
     stories
 }
+
+#[cfg(test)]
+mod tests {
+    use checker::{Checker as _, StaleReads};
+    use serde_json::json;
+
+    use super::*;
+    use crate::plan::Plan;
+    use crate::plan::suite::{Embedded, Suite};
+
+    #[test]
+    fn the_first_script_has_the_abandoned_write_that_the_counterexample_omits() {
+        let operations = [
+            ("write", Some(1), "ok"),
+            ("read", Some(1), "ok"),
+            ("write", Some(2), "info"),
+            ("read", None, "ok"),
+        ];
+        let mut lines = Vec::new();
+        for (process, (f, value, outcome)) in operations.into_iter().enumerate() {
+            for kind in ["invoke", outcome] {
+                let error = (kind == "info").then_some(Operation::ABANDONED);
+                let time = lines.len();
+                lines.push(json!({
+                    "time": time, "process": process, "type": kind, "f": f,
+                    "key": "register:1", "value": value, "node": "n1", "error": error,
+                }));
+            }
+        }
+        let history = History::parse(lines.iter().join("\n").as_bytes()).unwrap();
+        let finding = StaleReads::new("register").check(&history);
+        let text = Embedded::named("minio-abandoned-put").unwrap().text;
+        let plan = Plan::resolve(Suite::parse("suite", text).unwrap(), 1);
+        let stories = short_stories(&Story::of(&plan, &history), &finding.anomalies[0], &history);
+        let script = stories[0].plan(&plan, 1).script;
+        assert_eq!(script.iter().map(|it| it.abandon).collect_vec(), [false, true, false]);
+    }
+}

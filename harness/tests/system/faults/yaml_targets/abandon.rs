@@ -1,4 +1,4 @@
-//! Tests abandoned updates, from the suite's key to the report and the shrunk plan.
+//! Tests abandoned updates, in suites, scripts and reports.
 
 use std::fs;
 
@@ -17,12 +17,12 @@ fn suite(option: &str) -> Value {
     json!({
         "suite": "test",
         "cluster": { "nodes": 1, "target": target },
-        "workloads": yaml("[{ workload: { register: { keys: 1 } }, clients: 1, timeout: 1m, abandon: 0.5 }]"),
-        "phases": yaml("{ warm-up: 200ms, faults: 6s, recovery: 500ms, quiesce: 1s }"),
+        "workloads": yaml("[{ workload: { register: { keys: 1 } }, clients: 6, timeout: 1m, abandon: 1 }]"),
+        "phases": yaml("{ warm-up: 200ms, faults: 3s, recovery: 0s, quiesce: 1s }"),
     })
 }
 
-fn run(suite: &Value, code: i32) -> Workspace {
+fn prepare(suite: &Value) -> Workspace {
     require::target(&["python3"]);
     let workspace = Workspace::new();
     for (folder, file) in [
@@ -33,17 +33,39 @@ fn run(suite: &Value, code: i32) -> Workspace {
         fs::copy(project(folder).join(file), workspace.path(file)).unwrap();
     }
     workspace.write("suite.yaml", &suite.to_string());
+    workspace
+}
+
+fn run(suite: &Value, code: i32) -> Workspace {
+    let workspace = prepare(suite);
     workspace.schism("run suite.yaml --seed 1", code);
     workspace
 }
 
 #[test]
 #[ignore = "slow tier"]
-fn a_cleanup_that_removes_the_old_value_is_found_named_and_shrunk() {
-    let run = run(&suite("--in-place"), 1);
+fn a_cleanup_that_removes_the_old_value_is_found_and_named() {
+    let run = run(&suite("--tombstone"), 1);
     assert_has(&run.schism("logs runs/test/latest --counterexample", 0).out, "→ abandoned");
-    run.schism("shrink runs/test/latest --times 1 --time-limit 10m", 0);
-    assert_has(&run.read("runs/test/latest/smallest.yaml"), "abandon: true");
+}
+
+/// The script is planned to end long before its first write returns.
+#[test]
+#[ignore = "slow tier"]
+fn a_late_script_still_abandons_its_update() {
+    let mut suite = suite("--tombstone");
+    suite["workloads"][0]["clients"] = json!(1);
+    suite["workloads"][0]["abandon"] = json!(0);
+    suite["phases"] = yaml("{ warm-up: 0s, faults: 100ms, recovery: 0s, quiesce: 1s }");
+    let workspace = prepare(&suite);
+    let mut plan = yaml(&workspace.schism("run suite.yaml --seed 1 --plan-only", 0).out);
+    plan["copies"] = json!(6);
+    plan["script"] = yaml(
+        "[{ at: 0s, client: 0, f: write, key: 'register:0', value: 1 },
+          { at: 0s, client: 0, f: write, key: 'register:0', value: 2, abandon: true }]",
+    );
+    workspace.write("plan.yaml", &plan.to_string());
+    assert_has(&workspace.schism("replay plan.yaml", 1).out, "write 2 → abandoned");
 }
 
 #[test]
@@ -56,7 +78,7 @@ fn a_cleanup_that_keeps_the_old_value_is_valid() {
 
 #[test]
 fn a_run_that_abandons_nothing_misses_the_bug_and_says_so() {
-    let mut suite = suite("--in-place");
+    let mut suite = suite("--tombstone");
     suite["workloads"][0]["abandon"] = json!(1e-9);
     suite["phases"]["faults"] = json!("1s");
     assert_has(&history(&run(&suite, 0)), "abandoned updates, because there were none");

@@ -1,6 +1,6 @@
 """Registers whose writes take a while, and are cancelled if the client hangs up.
 
-With `--in-place`, the cleanup of a cancelled write also removes the old value.
+With `--tombstone`, the cleanup of a cancelled write leaves a tombstone that hides the key for good.
 It speaks the protocol of the client that `schism init` writes.
 """
 
@@ -8,9 +8,10 @@ import select
 import socketserver
 import sys
 
-WRITE_SECONDS = 0.2
+WRITE_SECONDS = 0.5
 
 values: dict[str, str] = {}
+tombstones: set[str] = set()
 
 
 class Handler(socketserver.StreamRequestHandler):
@@ -18,12 +19,13 @@ class Handler(socketserver.StreamRequestHandler):
         for line in self.rfile:
             command, key, *arguments = line.decode().split()
             if command != "SET":
-                self.wfile.write(f"{values.get(key, 'null')}\n".encode())
+                value = "null" if key in tombstones else values.get(key, "null")
+                self.wfile.write(f"{value}\n".encode())
             elif not select.select([self.connection], [], [], WRITE_SECONDS)[0]:
                 values[key] = arguments[0]
                 self.wfile.write(b"OK\n")
-            elif "--in-place" in sys.argv:
-                values.pop(key, None)
+            elif "--tombstone" in sys.argv:
+                tombstones.add(key)
 
 
 class Server(socketserver.ThreadingTCPServer):
