@@ -124,11 +124,11 @@ impl ElectionWatch {
     fn record(&self, suspicion: &Suspicion) -> Result<()> {
         let duration = suspicion.confirmed_at - suspicion.since;
         if !self.is_overdue(suspicion) {
-            if self.deadline.is_some_and(|it| duration > it) {
-                self.recorder.lacks_evidence(&format!(
-                    "an election took {duration:.1?}, but the machine was too busy to decide \
-                     `must-elect-within`"
-                ))?;
+            if self.deadline.is_some_and(|it| suspicion.may_exceed(it)) {
+                self.recorder.lacks_evidence(
+                    "an election may have missed `must-elect-within`, but the machine was too \
+                     busy or the `leader` check did not answer",
+                )?;
             }
             return Ok(());
         }

@@ -28,6 +28,9 @@ pub(super) struct Suspicion {
     confirmed_for: Duration,
     /// The maximum of `confirmed_for`.
     pub(super) longest: Duration,
+    /// For how long the nodes have been asked, whether or not they answered.
+    asked_for: Duration,
+    polled_at: Instant,
     /// Whether each of the leaders has other data, so that they are no rivals.
     pub(super) has_separate_shards: bool,
     /// The CPU waits at the last query. `None`: that query confirmed nothing.
@@ -45,6 +48,8 @@ impl Suspicion {
             confirmed_at: now,
             confirmed_for: Duration::ZERO,
             longest: Duration::ZERO,
+            asked_for: Duration::ZERO,
+            polled_at: now,
             has_separate_shards: false,
             waits: None,
             query: JoinSet::default(),
@@ -58,6 +63,7 @@ impl Suspicion {
 
     /// Keeps asking the nodes. Their answers also reach the journal, and so end a false suspicion.
     pub(super) fn poll(&mut self, cluster: &Cluster) {
+        self.advance_to(Instant::now());
         if let Some(Ok(standings)) = self.query.try_join_next() {
             self.observe(&standings, Instant::now(), cluster.waits());
         }
@@ -69,6 +75,17 @@ impl Suspicion {
                 ask_within(probes, Probe::request_timeout).await
             });
         }
+    }
+
+    /// Whether the election may have missed `deadline`. A slow check gets time to report its end.
+    pub(super) fn may_exceed(&self, deadline: Duration) -> bool {
+        self.confirmed_at - self.since > deadline
+            || !self.has_separate_shards && self.asked_for > deadline + deadline.max(GAP_MAX)
+    }
+
+    fn advance_to(&mut self, now: Instant) {
+        self.asked_for += (now - self.polled_at).min(GAP_MAX);
+        self.polled_at = now;
     }
 
     fn observe(&mut self, standings: &Standings, now: Instant, waits: Counts) {
@@ -120,6 +137,16 @@ mod tests {
             let waits = Counts::from([("n1".to_owned(), (1, Duration::from_millis(waited_ms)))]);
             suspicion.observe(&standings.collect(), start + Duration::from_millis(now_ms), waits);
             assert_eq!(suspicion.confirmed_for.as_millis(), confirmed_ms, "at {now_ms} ms");
+        }
+    }
+
+    #[test]
+    fn a_check_that_hangs_does_not_show_a_timely_election() {
+        let mut suspicion = Suspicion::new(nodes(), Vec::new());
+        let start = suspicion.since;
+        for (seconds, may_exceed) in [(60, false), (62, false), (64, false), (66, true)] {
+            suspicion.advance_to(start + Duration::from_secs(seconds));
+            assert_eq!(suspicion.may_exceed(Duration::from_secs(3)), may_exceed, "{seconds} s");
         }
     }
 
