@@ -31,6 +31,7 @@ mod scenario;
 mod story;
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -152,7 +153,7 @@ impl Shrink {
                 NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
             );
         };
-        let anomalies = alike(&findings, &kind);
+        let anomalies = alike(&findings, &unlisted, &kind);
         let history = crate::run::judge::read_history(&directory.history())?;
         tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let has_scenario =
@@ -194,13 +195,15 @@ fn by(checker: Option<&str>) -> String {
     checker.map_or_else(String::new, |name| format!(" found by {name}"))
 }
 
-/// Returns the anomalies of this kind, those with the fewest operations first.
-fn alike(findings: &[Finding], kind: &Kind) -> Vec<Anomaly> {
+/// Returns the anomalies of this kind, the `unlisted` ones and those with the fewest operations first.
+fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Kind) -> Vec<Anomaly> {
     let of_checker = findings.iter().filter(|finding| finding.checker == kind.checker);
     let anomalies = of_checker.flat_map(|finding| &finding.anomalies);
     let mut alike: Vec<Anomaly> =
         anomalies.filter(|anomaly| anomaly.name == kind.anomaly).cloned().collect();
-    alike.sort_by_key(|anomaly| anomaly.witness.len());
+    let new: BTreeSet<_> =
+        unlisted.iter().flat_map(|it| &it.anomalies).map(|it| &it.because).collect();
+    alike.sort_by_key(|anomaly| (!new.contains(&anomaly.because), anomaly.witness.len()));
     alike
 }
 
@@ -335,6 +338,28 @@ pub(crate) fn faults_of(plan: &Plan) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_crash_is_shrunk_before_a_known_one() {
+        let crash = |because: &&str| Anomaly {
+            name: "crash".into(),
+            key: None,
+            witness: Vec::new(),
+            because: (*because).into(),
+            cycle: Vec::new(),
+        };
+        let finding = |causes: &[&str]| Finding {
+            checker: "crashes".into(),
+            keyspace: None,
+            verdict: checker::Verdict::Invalid,
+            summary: String::new(),
+            anomalies: causes.iter().map(crash).collect(),
+            levels: Vec::new(),
+        };
+        let kind = Kind { checker: "crashes".into(), anomaly: "crash".into() };
+        let sorted = alike(&[finding(&["known", "new"])], &[finding(&["new"])], &kind);
+        assert_eq!(sorted[0].because, "new");
+    }
 
     #[test]
     fn the_wanted_anomaly_is_shrunk_and_otherwise_that_of_the_preferred_checker() {
