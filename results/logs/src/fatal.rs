@@ -67,7 +67,9 @@ const MARKERS: &[(&str, Format)] = &[
     ("# problematic frame:", Format::TwoLines),
     ("assertion ", Format::Line),
     ("assertion: ", Format::Line),
-    ("check failed", Format::Line),
+    // Of glog, V8 and protobuf, whereas a server survives a "health check failed".
+    ("] check failed", Format::Line),
+    ("# check failed", Format::Line),
     ("terminate called", Format::Line),
     (": runtime error: ", Format::Line),
     ("guru meditation: ", Format::Panic),
@@ -255,6 +257,13 @@ mod tests {
             let cause = |later| Ending::of(&(error.to_owned() + &"\nok".repeat(later)))?.cause;
             assert!(cause(1).is_some() && cause(20).is_none(), "{error}");
         }
+    }
+
+    #[test]
+    fn a_failed_health_check_is_no_cause() {
+        let fatal = "F0103 wal.cc:7] Check failed: n > 0";
+        let ending = Ending::of(&format!("{fatal}\nWARN health check failed: timeout")).unwrap();
+        assert_eq!(ending.cause.as_deref(), Some(fatal));
     }
 
     #[test]
