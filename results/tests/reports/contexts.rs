@@ -13,6 +13,7 @@ use crate::sample::{self, Run};
 use crate::whole_runs::rendered;
 
 /// Checks sequential operations on one key, each `NODE F VALUE` with an optional error.
+/// With `elsewhere` in place of the error, an operation succeeds on another key.
 fn run(checker: &dyn Checker, script: &str) -> Run {
     let mut lines = Vec::new();
     for (process, operation) in script.split("; ").enumerate() {
@@ -20,15 +21,16 @@ fn run(checker: &dyn Checker, script: &str) -> Run {
         let value: Value = serde_json::from_str(words[2]).unwrap();
         let argument = if words[1].starts_with("read") { Value::Null } else { value.clone() };
         let completion = match words.get(3).copied() {
-            None => ("ok", value, None),
+            None | Some("elsewhere") => ("ok", value, None),
             Some("abandoned") => ("info", value, Some(Operation::ABANDONED)),
             Some("timeout") => ("info", value, Some("timeout")),
             error => ("fail", value, error),
         };
+        let key = if words.contains(&"elsewhere") { "k:2" } else { "k:1" };
         for (kind, value, error) in [("invoke", argument, None), completion] {
             let event = json!({
                 "time": lines.len() * 1_000_000, "process": process, "type": kind, "f": words[1],
-                "key": "k:1", "value": value, "node": words[0], "error": error,
+                "key": key, "value": value, "node": words[0], "error": error,
             });
             lines.push(event.to_string());
         }
@@ -76,6 +78,7 @@ fn a_value_is_gone_only_if_every_node_misses_it_until_it_is_overwritten() {
     for (rest, expected) in [
         ("n1 read 1; n1 write 3; n1 read 3", "is gone everywhere"),
         ("n1 read 1; n1 write 3 timeout; n1 read 3", "is gone everywhere"),
+        ("n1 read 1; n3 write 1 elsewhere", "No read shows whether n3 still had it"),
         ("n1 read 2", "was missing on n2, but not on n1"),
         ("n1 read 1; n2 read 2", "later reads on n2 were up to date"),
         ("n1 write 3; n1 read 2", "No read shows whether n1 still had it"),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::Operation;
+use checker::{History, Operation};
 use serde::{Deserialize, Serialize};
 
 use super::reads::{Reads, nodes, stored};
@@ -37,6 +37,7 @@ impl Extent {
         first_bad: &Operation,
         operations: &[&Operation],
         reads: &Reads<'_>,
+        history: &History,
     ) -> Extent {
         let mut earlier_values = BTreeSet::new();
         let mut end = usize::MAX;
@@ -57,7 +58,10 @@ impl Extent {
         let later = reads.good.iter().filter(|it| first_bad.precedes(it));
         let returned_by = nodes(later.filter(is_in_time).filter(is_not_newer));
         let missed_by = nodes(reads.bad.iter().filter(is_in_time));
-        Extent::new(false, &nodes(operations.iter()), missed_by, returned_by)
+        // A node that got no request for this key may still have the update.
+        let all: BTreeSet<_> =
+            history.operations().iter().filter_map(|it| it.node.as_ref()).collect();
+        Extent::new(false, &all.into_iter().cloned().collect(), missed_by, returned_by)
     }
 
     fn new(

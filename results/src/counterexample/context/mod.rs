@@ -70,7 +70,7 @@ impl KeyContext {
             && reads.bad.iter().any(|it| it.invoked == last.invoked);
         let extent = is_missed.then(|| {
             if last.is_coordinated() {
-                Extent::after(first_bad, &operations, &reads)
+                Extent::after(first_bad, &operations, &reads, history)
             } else {
                 Extent::at_end(&operations, &reads)
             }
