@@ -12,6 +12,8 @@ use super::{COPIES, GAPS, Search};
 
 /// Number of short scripts that are tried.
 const WITNESSES_MAX: usize = 6;
+/// Each copy abandons its update at another moment, and few moments do harm.
+const ABANDONING_COPIES: u32 = 100;
 
 impl Search<'_> {
     /// Returns the first story that shows the anomaly: the operations of a witness, those of its
@@ -32,7 +34,9 @@ impl Search<'_> {
         let witnesses =
             anomalies.iter().take(WITNESSES_MAX).flat_map(|it| short_stories(&story, it, history));
         let witnesses = witnesses.take(WITNESSES_MAX).collect_vec();
-        if matches!(self.plan.suite.cluster.database().protocol(), Some(Speaks::Command(_))) {
+        let starts_processes =
+            matches!(self.plan.suite.cluster.database().protocol(), Some(Speaks::Command(_)));
+        if starts_processes {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.is_reliable) = (1, true);
             let safest = witnesses.iter().sorted_by_key(|it| Reverse(it.margin().min(GAPS[2])));
@@ -40,10 +44,17 @@ impl Search<'_> {
             if let Some(found) = short.find(|it| self.shows_story(it) == Some(true)) {
                 return Some(found);
             }
-            (self.copies, self.is_reliable) = (COPIES, false);
+            self.is_reliable = false;
         }
-        if let Some(found) = witnesses.into_iter().find(|it| self.shows_story(it) == Some(true)) {
-            return Some(found);
+        for story in witnesses {
+            let may_need_more =
+                !starts_processes && story.operations.iter().any(|it| it.is_abandoned);
+            for copies in [COPIES].into_iter().chain(may_need_more.then_some(ABANDONING_COPIES)) {
+                self.copies = copies;
+                if self.shows_story(&story) == Some(true) {
+                    return Some(story);
+                }
+            }
         }
         // Minimizing thousands of operations under the whole of a long schedule would take hours.
         if self.halved.is_some() {

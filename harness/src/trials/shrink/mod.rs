@@ -210,7 +210,8 @@ fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Kind) -> Vec<Anomaly
 impl Search<'_> {
     /// Saves the best plan. It is an error if no run has shown the anomaly.
     fn conclude(self, smallest: Option<Plan>) -> Result<Smallest> {
-        let Some(plan) = smallest.or_else(|| self.most_frequent()) else {
+        let smaller = smallest.filter(|it| *it != self.plan);
+        let Some(plan) = smaller.or_else(|| self.most_frequent()) else {
             let (kind, runs) = (&self.kind, self.tried.len() * self.how.tries);
             let option =
                 if Instant::now() < self.how.deadline { "--times" } else { "--time-limit" };
@@ -222,7 +223,7 @@ impl Search<'_> {
             (self.tell)(&format!("stopped early: {why:#}"));
         }
         if plan == self.plan {
-            (self.tell)("no smaller plan has failed as often, so the result is the whole plan");
+            (self.tell)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
         Ok(Smallest { rate: self.rate_of(&plan), plan, kind: self.kind })

@@ -75,10 +75,10 @@ impl Search<'_> {
     }
 
     /// Returns the candidate that has shown the anomaly most often, if any has. Earlier ones are smaller,
-    /// except for the whole plan.
+    /// and the whole plan is the last resort.
     pub(super) fn most_frequent(&self) -> Option<Plan> {
         let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
-        shown.max_by_key(|(plan, shown)| (*shown, *plan != self.plan)).map(|(plan, _)| plan.clone())
+        shown.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
     }
 
     /// Writes `plan` as the result, with its rate in a comment.

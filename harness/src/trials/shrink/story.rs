@@ -45,7 +45,7 @@ pub(super) struct Told {
     began: Duration,
     /// When the client got a reply, or gave up.
     ended: Duration,
-    is_abandoned: bool,
+    pub(super) is_abandoned: bool,
 }
 
 impl Told {

@@ -17,8 +17,8 @@ fn suite(option: &str) -> Value {
     json!({
         "suite": "test",
         "cluster": { "nodes": 1, "target": target },
-        "workloads": yaml("[{ workload: { register: { keys: 1 } }, clients: 6, timeout: 1m, abandon: 1 }]"),
-        "phases": yaml("{ warm-up: 200ms, faults: 3s, recovery: 0s, quiesce: 1s }"),
+        "workloads": yaml("[{ workload: { register: { keys: 1, infos-per-key: 1000 } }, clients: 6, timeout: 1m, abandon: 1 }]"),
+        "phases": yaml("{ warm-up: 0s, faults: 6s, recovery: 0s, quiesce: 1s }"),
     })
 }
 
@@ -77,8 +77,10 @@ fn a_cleanup_that_keeps_the_old_value_is_valid() {
 }
 
 #[test]
-fn a_run_that_abandons_nothing_misses_the_bug_and_says_so() {
-    let mut suite = suite("--tombstone");
+fn a_run_that_abandons_nothing_says_so() {
+    let mut suite = suite("--quick");
+    suite["workloads"][0]["rate"] = json!(50);
+    suite["phases"]["warm-up"] = json!("200ms");
     suite["workloads"][0]["abandon"] = json!(1e-9);
     suite["phases"]["faults"] = json!("1s");
     assert_has(&history(&run(&suite, 0)), "abandoned updates, because there were none");

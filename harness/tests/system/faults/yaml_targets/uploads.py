@@ -8,7 +8,8 @@ import select
 import socketserver
 import sys
 
-WRITE_SECONDS = 0.5
+# The first writes show the latency. Later ones wait longer, so that a late hang-up still counts.
+FIRST_SECONDS, LATER_SECONDS = (0, 0) if "--quick" in sys.argv else (1, 15)
 
 values: dict[str, str] = {}
 tombstones: set[str] = set()
@@ -18,10 +19,11 @@ class Handler(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         for line in self.rfile:
             command, key, *arguments = line.decode().split()
+            seconds = LATER_SECONDS if key in values else FIRST_SECONDS
             if command != "SET":
                 value = "null" if key in tombstones else values.get(key, "null")
                 self.wfile.write(f"{value}\n".encode())
-            elif not select.select([self.connection], [], [], WRITE_SECONDS)[0]:
+            elif not select.select([self.connection], [], [], seconds)[0]:
                 values[key] = arguments[0]
                 self.wfile.write(b"OK\n")
             elif "--tombstone" in sys.argv:
