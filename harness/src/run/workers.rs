@@ -1,10 +1,11 @@
 //! The workers of a run or of a crash test's recording: one for each client of the plan.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use workloads::{Generator, Invocation, Workload};
 
 use crate::cluster::tasks::{JoinSet, join_all};
@@ -18,6 +19,9 @@ use crate::run::pacing::Pacing;
 use crate::run::recorder::Recorder;
 use crate::run::seat::Seat;
 use crate::run::worker::{SharedGenerator, Worker};
+
+/// How long a script may run beyond its plan. Its clients may be waiting for a dead node.
+const SCRIPT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The running workers.
 pub(crate) struct Workers {
@@ -85,6 +89,15 @@ impl Workers {
     /// Returns the error of a worker that has failed.
     pub(super) fn poll(&mut self) -> Result<()> {
         while let Some(result) = self.running.try_join_next() {
+            result.context("a worker panicked")??;
+        }
+        Ok(())
+    }
+
+    /// Lets a script finish on a slow machine, because its last operation usually shows the anomaly.
+    pub(super) async fn await_script(&mut self) -> Result<()> {
+        let deadline = Instant::now() + SCRIPT_DELAY_MAX;
+        while let Ok(Some(result)) = timeout_at(deadline, self.running.join_next()).await {
             result.context("a worker panicked")??;
         }
         Ok(())

@@ -36,8 +36,6 @@ use crate::plan::timeline::{Phase, Step, Timeline};
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A longer delay of the timeline is announced.
 const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
-/// How long a script may run beyond its plan. Its clients may be waiting for a dead node.
-const SCRIPT_DELAY_MAX: Duration = Duration::from_secs(10);
 /// Bounds the history of clients without a rate, while they wait for the cluster to serve.
 const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
@@ -101,7 +99,9 @@ pub(super) async fn run_timeline(
     let followed = work.follow().await;
     // A failed step may have left faults active.
     followed.and(work.supervisor.heal().await)?;
-    work.await_script().await?;
+    if !plan.script.is_empty() && !work.supervisor.nemesis.has_seen_crash() {
+        work.supervisor.cluster.supervising(work.workers.await_script()).await??;
+    }
     work.abandonment.record_gaps(plan, recorder)?;
     let mut timer = RecoveryTimer::start();
     let has_recovered = work.extend_recovery(&timer).await?;
@@ -134,20 +134,6 @@ impl<'r> Work<'_, 'r> {
         // A test command may be waiting for a quiet period.
         drop(self.quiet);
         self.supervisor.cluster.supervising(self.workers.finish()).await?
-    }
-
-    /// Lets a script finish on a slow machine, because its last operation usually shows the anomaly.
-    async fn await_script(&mut self) -> Result<()> {
-        let deadline = Instant::now() + SCRIPT_DELAY_MAX;
-        while !self.run.plan.script.is_empty()
-            && !self.workers.is_empty()
-            && !self.supervisor.nemesis.has_seen_crash()
-            && Instant::now() < deadline
-        {
-            sleep(FAST_POLL_INTERVAL).await;
-            self.poll().await?;
-        }
-        Ok(())
     }
 
     /// Whether the clients may work for longer than planned.
