@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use super::{CrashPoint, Effect, Id, Loss, LossKind, Model};
+use super::{CrashPoint, Effect, Id, Loss, LossKind, Model, Snapshot};
 
 /// Where a crash state can occur. The default is everywhere.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,7 +80,7 @@ impl CrashPoint<'_> {
         let mut result =
             if state.has_zero_tail { FileSystems::ZeroTail } else { FileSystems::Both };
         let survives = |operation: usize| !state.lost.contains_key(&operation);
-        let renames = self.replacing_renames();
+        let renames = self.replacing_renames()?;
         for change in self.pending.iter().filter(|it| it.is_append()) {
             let Ok(at) = losses.binary_search_by_key(&change.operation, |it| it.operation) else {
                 continue;
@@ -104,19 +104,24 @@ impl CrashPoint<'_> {
     }
 
     /// Returns for each file the last rename so far by which it replaced another one.
-    fn replacing_renames(&self) -> BTreeMap<Id, usize> {
-        let mut names = BTreeMap::new();
+    fn replacing_renames(&self) -> io::Result<BTreeMap<Id, usize>> {
+        let mut names = Snapshot::default();
         let mut renames = BTreeMap::new();
         for (index, operation) in self.recording.operations[..self.index].iter().enumerate() {
+            // A first crash may have undone some of the names so far.
+            if index == self.recording.restart_index() {
+                names = CrashPoint::at(self.recording, self.model, index)?.cached;
+            }
             let Effect::Names(change) = &operation.effect else { continue };
             for (place, new) in change {
-                if let (Some(Some(_)), Some(file)) = (names.insert(place, *new), *new)
+                if let (Some(_), Some(file)) = (names.look_up(place), *new)
                     && operation.removes_name()
                 {
                     renames.insert(file, index);
                 }
             }
+            names.rename(change);
         }
-        renames
+        Ok(renames)
     }
 }
