@@ -55,7 +55,8 @@ pub(super) fn is_implied(fault: &FaultSpec, given: &Suite) -> bool {
 
 /// Returns the entries that `given` lacks to imply `fault`, such as "`wipe`".
 pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
-    let own = given.faults.iter().flat_map(parts).filter(|it| may_hit_any_node(it)).collect_vec();
+    let own =
+        given.faults.iter().flat_map(parts).filter(|it| may_hit_any_node(it, given)).collect_vec();
     // Of each kind, the entry with the most victims covers the others.
     let needed = parts(fault).into_iter().sorted_by_key(|it| Reverse(extent(it) as u8));
     let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
@@ -112,11 +113,13 @@ fn parts(fault: &FaultSpec) -> Vec<&FaultSpec> {
     }
 }
 
-fn may_hit_any_node(fault: &FaultSpec) -> bool {
+fn may_hit_any_node(fault: &FaultSpec, given: &Suite) -> bool {
     let words = fault.selector_words();
     fault.affects_any()
         || fault.changes_members() && words.is_empty()
-        || words.iter().any(|it| ["leader", "first", "all"].contains(&it.as_str()))
+        || words.iter().any(|it| it == "first" || it == "all")
+        // Another role, such as a cache, may have no leader and survive no crash.
+        || words.iter().any(|it| it == "leader") && given.groups().len() == 1
 }
 
 /// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.

@@ -247,6 +247,15 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
 }
 
 #[test]
+fn a_fault_on_the_leader_implies_none_on_other_roles() {
+    let kill = parsed(json!({ "kill": { "every": "2s", "lasting": "1s" } }));
+    let mut suite = etcd_with(&[("kill", "nodes: leader")]).suites.remove(0);
+    assert!(implied::is_implied(&kill, &suite));
+    suite.cluster = of("mongodb-sharded").suites.remove(0).cluster;
+    assert!(!implied::is_implied(&kill, &suite));
+}
+
+#[test]
 fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
     let draw = |recipe| space.draw(&mut Choices::following(Seed(1).stream("test"), recipe));
