@@ -66,7 +66,7 @@ rows:
     suite: &pair { cluster: { nodes: 2 } }
   - fault: partition
     options: { shapes: [isolate] }
-    seconds: 2
+    seconds: 3
     defect: stale-replica
     found-by: stale-reads
     launches: [python]
@@ -124,7 +124,7 @@ rows:
   - { fault: power-loss, defect: no-fsync, found-by: lost-writes, survives: kill }
   - fault: power-loss
     options: { every: 1s, lasting: 50ms }
-    seconds: 4
+    seconds: 8
     defect: no-directory-fsync
     found-by: linearizability
     launches: [python]
@@ -134,7 +134,8 @@ rows:
   - { fault: disk, options: { error: { failing-writes: 1 } }, defect: ignores-write-error, found-by: lost-writes, launches: [dynamic] }
   - { fault: disk, options: { error: { failing-syncs: 1 } }, defect: ignores-fsync-error, found-by: lost-writes, survives: power-loss }
   - fault: disk
-    options: { error: { slow-syncs: 200ms }, power-loss: true }
+    options: { error: { slow-syncs: 200ms }, power-loss: true, every: 500ms, lasting: 1s }
+    seconds: 5
     defect: ack-before-fsync
     found-by: lost-writes
     launches: [python]
@@ -143,7 +144,8 @@ rows:
   - { fault: wipe, defect: trusts-empty-log, found-by: lost-writes, survives: kill, suite: *pair }
   - { fault: rollback, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: *pair }
   - { fault: corruption, seconds: 3, defect: trusts-nonempty-log, found-by: stale-reads, survives: kill, suite: *pair }
-  - { fault: file-corruption, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: &trio { cluster: { nodes: 3 } } }
+  # A single bit flip may hit a record that was not acknowledged.
+  - { fault: file-corruption, options: { every: 1s, lasting: 200ms }, seconds: 4, defect: trusts-nonempty-log, found-by: lost-writes, survives: kill, suite: &trio { cluster: { nodes: 3 } } }
   - fault: crash-at
     options: { points: [log-torn] }
     defect: torn-tail-replayed
@@ -154,7 +156,7 @@ rows:
       workloads: [{ workload: { register: { keys: 1000, long-values: true } }, clients: 1, rate: 50 }]
   - fault: foreign-disk
     defect: any-cluster
-    seconds: 3
+    seconds: 6
     found-by: linearizability
     launches: [store]
     suite:
@@ -168,9 +170,10 @@ rows:
   - { fault: replace, defect: trusts-empty-log, found-by: lost-writes, launches: [dynamic], suite: *spare }
   - { fault: leave, defect: purges-former-member, found-by: lost-writes, launches: [dynamic], suite: *trio }
   - { fault: remove, defect: purges-former-member, found-by: lost-writes, launches: [dynamic], suite: *trio }
-  - { fault: reconfigure, options: { weights: { n1: 0 } }, defect: misplaced-forgotten, found-by: linearizability, launches: [store] }
+  - { fault: reconfigure, options: { weights: { n1: 0 } }, seconds: 3, defect: misplaced-forgotten, found-by: linearizability, launches: [store] }
   - fault: reweigh
     options: { nodes: [n2], weight: 9 }
+    seconds: 4
     defect: moving-replicas-ignored
     found-by: linearizability
     launches: [store]
@@ -186,7 +189,7 @@ rows:
       workloads: [{ workload: { register: { keys: 300, read-ratio: 0.8 } }, clients: 24, rate: 600 }]
 
   # Defects that need no fault
-  - { defect: applies-refused-write, found-by: linearizability, launches: [python], suite: *register }
+  - { defect: applies-refused-write, seconds: 3, found-by: linearizability, launches: [python], suite: *register }
   - defect: forgets-idle-keys
     seconds: 2
     found-by: lost-writes
