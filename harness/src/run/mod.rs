@@ -21,6 +21,7 @@ mod conductor;
 mod container_workloads;
 mod context;
 pub(crate) mod control;
+mod cpu_credit;
 mod crash_loops;
 pub(crate) mod drain;
 mod elections;

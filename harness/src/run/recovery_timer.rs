@@ -5,17 +5,13 @@ use std::time::Duration;
 use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
+use super::cpu_credit::CpuCredit;
 use super::supervisor::Supervisor;
-use crate::cluster::starvation::{Counts, longest_wait};
 
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// A longer wait is announced.
 const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
-/// A shorter extension would not suffice to observe quiescence.
-const EXTENSION_MIN: Duration = Duration::from_secs(1);
-/// All extensions together are at most this many times as long as the phase.
-const EXTENSIONS_MAX: u32 = 3;
 
 /// How long the cluster has had to recover from its faults, and how slowly it answers.
 pub(super) struct RecoveryTimer {
@@ -28,9 +24,7 @@ pub(super) struct Retries {
     start: Instant,
     deadline: Instant,
     was_announced: bool,
-    /// How long the nodes had waited for a CPU when the deadline was set.
-    waits: Counts,
-    extended_by: Duration,
+    credit: CpuCredit,
 }
 
 impl RecoveryTimer {
@@ -62,13 +56,8 @@ impl RecoveryTimer {
         let start = Instant::now();
         let timeout = supervisor.run.plan.suite.recovery_timeout();
         let deadline = (self.start + timeout).max(start + timeout / 10);
-        Retries {
-            start,
-            deadline,
-            was_announced: false,
-            waits: supervisor.cluster.waits(),
-            extended_by: Duration::ZERO,
-        }
+        let credit = CpuCredit::start(timeout, &supervisor.cluster);
+        Retries { start, deadline, was_announced: false, credit }
     }
 }
 
@@ -82,14 +71,7 @@ impl Retries {
     ) -> Result<bool> {
         supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
-            // As in the phase `quiesce`, the nodes get back the time that they have waited for a CPU.
-            let before = std::mem::replace(&mut self.waits, supervisor.cluster.waits());
-            let waited = longest_wait(&before, &self.waits);
-            let more =
-                extension(supervisor.run.plan.suite.recovery_timeout(), self.extended_by, waited)
-                    .unwrap_or_default();
-            self.deadline = Instant::now() + more;
-            self.extended_by += more;
+            self.deadline = Instant::now() + self.credit.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() || supervisor.nemesis.has_seen_crash() {
@@ -104,30 +86,5 @@ impl Retries {
         supervisor.fail_over().await?;
         sleep((waited / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
         Ok(true)
-    }
-}
-
-/// Returns the time to add to `phase` after a node has `waited` for a processor, if it is worth it.
-/// `granted` was added before.
-pub(super) fn extension(phase: Duration, granted: Duration, waited: Duration) -> Option<Duration> {
-    let more = waited.min((phase * EXTENSIONS_MAX).saturating_sub(granted));
-    (more >= (phase / 10).max(EXTENSION_MIN)).then_some(more)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn time_without_a_processor_is_given_back_up_to_three_phases() {
-        let more = |phase, granted, waited| {
-            let [phase, granted, waited] = [phase, granted, waited].map(Duration::from_millis);
-            extension(phase, granted, waited).map(|more| more.as_millis())
-        };
-        assert_eq!(more(60_000, 0, 47_000), Some(47_000));
-        assert_eq!(more(60_000, 0, 5_000), None, "the nodes were idle");
-        assert_eq!(more(60_000, 170_000, 47_000), Some(10_000));
-        assert_eq!(more(60_000, 180_000, 47_000), None);
-        assert_eq!(more(2_000, 0, 600), None, "too short to be seen at rest");
     }
 }

@@ -1,9 +1,7 @@
 //! The phase `quiesce`: waits until the replicas are at rest, and records whether they are. A change of members
 //! that still goes on gets the same time before that.
 //!
-//! Its time is a deadline for the store, and a miss can be a violation. So the time that nodes have
-//! waited for a processor is given back to them, up to a limit. A store that is stuck is idle and
-//! gets nothing; one that spins on a busy machine runs into the limit.
+//! Its time is a deadline for the store, and a miss can be a violation. So [`CpuCredit`] extends it.
 
 use std::time::Duration;
 
@@ -12,10 +10,10 @@ use checker::notes::{Quiesce, Reaped};
 use tokio::time::Instant;
 
 use super::context::RunContext;
+use super::cpu_credit::CpuCredit;
 use super::quiesce::quiesce;
-use super::recovery_timer::{RecoveryTimer, extension};
+use super::recovery_timer::RecoveryTimer;
 use super::supervisor::Supervisor;
-use crate::cluster::starvation::longest_wait;
 use crate::cluster::tasks::join_all;
 use crate::plan::targets::Capability;
 
@@ -92,17 +90,15 @@ impl QuiescePhase<'_, '_> {
         &mut self,
         wait: impl AsyncFn(&mut Self, Duration) -> Result<Option<String>>,
     ) -> Result<Option<String>> {
-        let phase = self.run.plan.suite.phases.quiesce;
-        let (mut timeout, mut granted) = (phase, Duration::ZERO);
+        let mut timeout = self.run.plan.suite.phases.quiesce;
+        let mut credit = CpuCredit::start(timeout, &self.supervisor.cluster);
         loop {
-            let before = self.supervisor.cluster.waits();
             let Some(why) = wait(self, timeout).await? else { return Ok(None) };
-            let waited = longest_wait(&before, &self.supervisor.cluster.waits());
-            let Some(more) = extension(phase, granted, waited) else { return Ok(Some(why)) };
+            let Some(more) = credit.extend(self.supervisor)? else { return Ok(Some(why)) };
             self.run
                 .progress
                 .note(&format!("the machine is busy, so the nodes get {more:.0?} more"));
-            (timeout, granted) = (more, granted + more);
+            timeout = more;
         }
     }
 

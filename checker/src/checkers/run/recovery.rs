@@ -18,7 +18,7 @@
 use super::starvation::stalled;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
-use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, Unserved};
+use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, StarvedDeadline, Unserved};
 
 /// A stall of the harness of this length can explain a missed deadline.
 const LONG_STALL_MS: u64 = 1000;
@@ -40,8 +40,8 @@ impl Checker for Recovery {
         let unrest = rest.as_ref().filter(|note| !note.is_quiescent);
         let unserved = history.notes_of().map(unserved);
         let anomalies: Vec<Anomaly> = unrest.map(restless).into_iter().chain(unserved).collect();
-        if let Some(stall) = stalled(history, LONG_STALL_MS).filter(|_| !anomalies.is_empty()) {
-            let summary = format!("the cluster missed its deadline, but {stall}");
+        if let Some(overload) = overload(history).filter(|_| !anomalies.is_empty()) {
+            let summary = format!("the cluster missed its deadline, but {overload}");
             return Finding::new(self.name(), Verdict::Unknown, summary);
         }
         if !anomalies.is_empty()
@@ -63,6 +63,17 @@ impl Checker for Recovery {
             .unless_malformed::<Quiesce>(history)
             .unless_malformed::<Probe>(history)
     }
+}
+
+/// Describes an overload of the machine that can explain a missed deadline.
+fn overload(history: &History) -> Option<String> {
+    let starved = history.notes_of().next().map(|StarvedDeadline { waited_ms, elapsed_ms }| {
+        format!(
+            "its nodes waited for a CPU during {waited_ms} of {elapsed_ms} ms; the machine is \
+             overloaded, or the servers are spinning"
+        )
+    });
+    starved.or_else(|| stalled(history, LONG_STALL_MS))
 }
 
 fn after_crash_state(history: &History) -> Finding {

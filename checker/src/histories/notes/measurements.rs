@@ -62,6 +62,22 @@ impl RunNote for Starved {
     const NAME: &'static str = "starved";
 }
 
+/// A wait for the cluster to recover has run out while the nodes mostly waited for a CPU.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StarvedDeadline {
+    /// How long the nodes waited for a CPU.
+    #[serde(rename = "waited ms")]
+    pub waited_ms: u64,
+    /// The length of the whole wait, with its extensions.
+    #[serde(rename = "of ms")]
+    pub elapsed_ms: u64,
+}
+
+impl RunNote for StarvedDeadline {
+    const NAME: &'static str = "starved-deadline";
+}
+
 /// How long a node was ready to run, and waited for a CPU.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct CpuWait {

@@ -18,7 +18,7 @@ use serde::de::{DeserializeOwned, Error as _};
 pub use self::faults::{Fault, FaultBegin, FaultEnd};
 pub use self::measurements::{
     Arrivals, CpuWait, Failover, Leaders, MarkHits, Marks, Reaped, Scale, ScaleDecision, Starved,
-    Wan,
+    StarvedDeadline, Wan,
 };
 pub use self::progress::{CrashRecovery, CrashState, Followers, Limits, Phase, Probe, Quiesce};
 pub use self::violations::{Assertions, CorruptValue, Crash, ElectionTimeout, Unserved};
@@ -116,6 +116,7 @@ const DECISIVE: &[NoteKind] = &[
     kind::<Reaped>(),
     kind::<Scale>(),
     kind::<Starved>(),
+    kind::<StarvedDeadline>(),
     kind::<Unserved>(),
 ];
 

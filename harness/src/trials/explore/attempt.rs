@@ -7,7 +7,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use checker::notes::Starved;
 use checker::{Finding, Verdict};
 use results::batch::Scope;
 use results::explore::{Bug, Undecided};
@@ -22,8 +21,6 @@ use crate::trials::{Outcome, read};
 
 /// How the directory of a run that did not complete begins.
 pub(super) const ERROR: &str = "error-";
-/// A node that waits for a CPU for this share of a run may miss any deadline.
-const STARVED_PERCENT: u64 = 75;
 
 pub(super) struct Attempt {
     pub(super) plan: Plan,
@@ -49,15 +46,7 @@ impl Attempt {
         if target == crate::targets::bundled::NAME {
             target.clear();
         }
-        let mut unlisted = outcome.unlisted();
-        let is_outage =
-            |it: &&mut Finding| it.checker == "recovery" && it.verdict == Verdict::Invalid;
-        if let Some(outage) = unlisted.iter_mut().find(is_outage)
-            && let Some(waits) =
-                results::load_history(&run.history())?.notes_of::<Starved>().next_back()
-        {
-            excuse_starvation(outage, &waits);
-        }
+        let unlisted = outcome.unlisted();
         let symptoms = symptoms(&target, &unlisted);
         let open = unlisted.iter().filter(|it| it.verdict != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
@@ -183,16 +172,6 @@ impl Attempt {
     }
 }
 
-/// Makes a failed recovery unknown if most nodes hardly got a CPU. One node alone may be spinning.
-fn excuse_starvation(outage: &mut Finding, waits: &Starved) {
-    let limit_ms = waits.sampled_ms * STARVED_PERCENT / 100;
-    let starved = waits.nodes.values().filter(|it| it.total_ms > limit_ms).count();
-    if starved * 2 > waits.nodes.len() {
-        outage.verdict = Verdict::Unknown;
-        outage.summary.push_str(", but its nodes mostly waited for a CPU; lower --jobs");
-    }
-}
-
 /// Moves a run out of the scratch directory.
 fn keep(run: &Path, to: &Path) -> Result<RunDirectory> {
     // A call that was killed before it saved its state may have left a run there.
@@ -200,25 +179,4 @@ fn keep(run: &Path, to: &Path) -> Result<RunDirectory> {
     let moved = fs::create_dir_all(to).and_then(|()| fs::rename(run, to));
     moved.with_context(|| format!("failed to move a run to {}", to.display()))?;
     Ok(RunDirectory::open(to)?)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{from_value, json};
-
-    use super::*;
-
-    #[test]
-    fn a_failed_recovery_is_unknown_only_if_most_nodes_were_starved() {
-        for (waits_ms, verdict) in
-            [([960, 940, 20], Verdict::Unknown), ([960, 500, 20], Verdict::Invalid)]
-        {
-            let [n1, n2, n3] = waits_ms.map(|it| json!({ "waited ms": it, "at a stretch ms": 9 }));
-            let waits = json!({ "of ms": 1000, "nodes": { "n1": n1, "n2": n2, "n3": n3 } });
-            let outage = json!({ "checker": "recovery", "verdict": "invalid", "summary": "" });
-            let mut outage: Finding = from_value(outage).unwrap();
-            excuse_starvation(&mut outage, &from_value(waits).unwrap());
-            assert_eq!(outage.verdict, verdict);
-        }
-    }
 }

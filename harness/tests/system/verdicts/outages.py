@@ -9,6 +9,7 @@ indeterminate with `vague`, and ask for a new connection with `redirects`. With 
 refuses to overwrite a register. With `hides`, the first dequeue finds the queue empty. With
 `drops-writes`, it acknowledges writes after a restart and ignores them. With `no-local-reads`, it
 does not support `read_replica`. With `corrupts`, the first write after a `read_replica` gets junk.
+With `starves`, it has after a restart so many busy processes on one CPU that each mostly waits.
 """
 
 import json
@@ -33,6 +34,13 @@ if "needs-config" in habits:
 lines = [] if "forgets" in habits else log_path.read_text().split("\0")[0].split("\n")[:-1]
 if (length := sum(len(line) + 1 for line in lines)) < log_path.stat().st_size:
     log.truncate(length)
+if "starves" in habits and life == "later":
+    for _ in range(16):
+        if os.fork() == 0:
+            os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])
+            os.nice(19)
+            while True:
+                pass
 values = dict(json.loads(line) for line in lines)
 mutex, first_request = threading.Lock(), []
 seen: set[str] = set()

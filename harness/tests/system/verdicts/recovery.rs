@@ -58,6 +58,15 @@ fn a_node_that_served_beside_another_must_recover() {
 
 #[test]
 #[ignore = "slow tier"]
+fn an_outage_of_a_starved_node_is_no_violation() {
+    let mut suite = suite("register", &["later:write:inf", "starves"]);
+    suite["timeouts"] = json!({"recovery": "3s"});
+    suite["must-recover"] = json!(true);
+    assert_has(&run(&suite, 2), "missed its deadline, but its nodes waited for a CPU during");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn without_local_reads_convergence_is_not_checked_but_a_loss_is_found() {
     let follower = "first:read|add:{{ 0 if number == 1 else 'inf' }}";
     for (memory, code) in [("remembers", 0), ("forgets", 1)] {

@@ -20,3 +20,12 @@ fn unrest_and_a_refusal_at_rest_are_violations() {
     let refusal = judged(&[rest, ("unserved", r#"{"node":"n2","key":"a:1","error":"no"}"#)]);
     assert_eq!(refusal.anomalies[0].name, "lasting refusal");
 }
+
+#[test]
+fn a_deadline_that_starved_nodes_miss_is_unknown() {
+    let starved = ("starved-deadline", r#"{"waited ms":3800,"of ms":4000}"#);
+    let missed = judged(&[starved, ("quiesce", r#"{"at rest":false}"#)]);
+    assert_eq!(missed.verdict, Verdict::Unknown);
+    assert!(missed.summary.contains("waited for a CPU during 3800 of 4000 ms"), "{missed:?}");
+    assert_eq!(judged(&[starved, ("quiesce", r#"{"at rest":true}"#)]).verdict, Verdict::Valid);
+}
