@@ -3,6 +3,7 @@
 //! An exit at start-up or with `may-exit` is tolerated only if the node stays up in the end. No fixed uptime shows
 //! that, so after the faults its process must outlive those that have exited.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -20,11 +21,13 @@ const UPTIME_MARGIN: Duration = Duration::from_secs(1);
 pub(super) struct StabilityWatch {
     start: Instant,
     was_announced: bool,
+    /// The nodes whose crash loops are recorded. An excused loop must not hide another.
+    looping: BTreeSet<String>,
 }
 
 impl StabilityWatch {
     pub(super) fn start() -> StabilityWatch {
-        StabilityWatch { start: Instant::now(), was_announced: false }
+        StabilityWatch { start: Instant::now(), was_announced: false, looping: BTreeSet::new() }
     }
 
     /// Returns whether the wait is over. A node that still exits after `phases.quiesce` is recorded as crashed.
@@ -37,13 +40,15 @@ impl StabilityWatch {
         }
         let mut is_over = true;
         for name in supervisor.cluster.nodes().keys().cloned().collect::<Vec<_>>() {
-            if !supervisor.cluster.is_running_or_restarting(&name) {
+            if self.looping.contains(&name) || !supervisor.cluster.is_running_or_restarting(&name) {
                 continue;
             }
             if let Some(crash) = self.crash_loop(supervisor, &name) {
-                return self.record(supervisor, &crash).await.map(|()| true);
+                self.record(supervisor, &crash).await?;
+                self.looping.insert(name);
+            } else {
+                is_over &= self.is_stable(supervisor, &name);
             }
-            is_over &= self.is_stable(supervisor, &name);
         }
         Ok(is_over)
     }

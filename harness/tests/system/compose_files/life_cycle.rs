@@ -88,6 +88,23 @@ fn a_periodic_task_is_not_accused_of_a_crash_loop() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_periodic_task_hides_no_crash_loop_of_another_service() {
+    let project = project("
+  db: *shell
+  task: { <<: *shell, restart: always, volumes: [shared:/s], command: ['until test -e /s/restarted; do sleep 0.1; done'] }
+  worker: { <<: *shell, restart: always, volumes: [shared:/s], command: ['test -e /s/exited && : >/s/restarted; until test -e /s/load; do sleep 0.1; done; sleep 4; : >/s/exited; exit 3'] }");
+    project.0.script(
+        "tests/main/parallel_driver_idle",
+        ": >/shared/load; until test -e /shared/restarted; do sleep 0.1; done",
+    );
+    project.edit_suite("[client]", "[client], may-exit: [task, worker]");
+    project.edit_suite("quiesce: 30s", "quiesce: 1s");
+    project.run(1);
+    assert_has(&project.0.read("runs/test/latest/history.jsonl"), "in a crash loop");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_service_that_just_ends_is_no_violation_and_a_failed_job_stops_the_run() {
     let services = |code| {
         format!("db: *shell\n  once: {{ <<: *shell, command: ['echo last words; exit {code}'] }}")
