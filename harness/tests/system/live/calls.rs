@@ -19,6 +19,7 @@ const PARTITION: &str = r"
     prints new resp ${SCHISM_NODES##*,} GET register:1";
 
 #[test]
+#[ignore = "slow tier"]
 fn relays_take_over_where_namespaces_are_refused() {
     require::user_namespaces();
     let workspace = workspace();
@@ -30,6 +31,7 @@ fn relays_take_over_where_namespaces_are_refused() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn an_ordinary_user_keeps_their_identity_and_their_socket_to_themselves() {
     require::root();
     require::namespaces_for(NOBODY);
@@ -90,6 +92,7 @@ fn a_wrong_call_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_wait_blocks_no_other_call_and_ends_with_its_client() {
     let workspace = workspace();
     let script = r"
@@ -108,6 +111,7 @@ fn a_wait_blocks_no_other_call_and_ends_with_its_client() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn several_clusters_run_side_by_side() {
     let workspace = workspace();
     let call = |line: &str, code| expect(&mut schism(&workspace, line), code).both();

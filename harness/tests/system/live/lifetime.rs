@@ -37,16 +37,19 @@ fn assert_nothing_survives(
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn nothing_survives_sigkill() {
     assert_nothing_survives("auto", |it| kill(it, Signal::SIGKILL), None);
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn nothing_survives_sigkill_to_the_process_group_behind_relays() {
     assert_nothing_survives("relays", |it| killpg(it, Signal::SIGKILL), None);
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn nothing_survives_sigint() {
     assert_nothing_survives("auto", |it| killpg(it, Signal::SIGINT), Some(130));
 }

@@ -28,6 +28,7 @@ fn with_workload(cluster: &str) -> Workspace {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
     let workspace = workspace();
     let output = up(&workspace, "", "prints n1,n2,n3,n4,n5 echo $SCHISM_NODE_NAMES", 0);
@@ -40,6 +41,7 @@ fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn the_saved_steps_depend_neither_on_past_log_lines_nor_on_lucky_bindings() {
     let workspace = workspace();
     let script = "
@@ -63,6 +65,7 @@ fn a_suite_accepts_the_known_failure_that_its_session_suggests() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn a_crash_without_a_workload_is_announced_and_recorded() {
     let workspace = workspace();
     let mark = format!("live-{}", std::process::id());

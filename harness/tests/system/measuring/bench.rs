@@ -139,6 +139,7 @@ fn writes_under_siblings_replace_what_they_have_read() {
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn options_override_the_keyspace_or_say_why_they_cannot() {
     let scratch = Scratch::new();
     let load = "--records 1 --connections 1 --rates 20 --warm-up 0s --duration 1s --timeout 1m";

@@ -60,6 +60,7 @@ pages = mmap.mmap(os.open("map", os.O_RDWR), 0); pages[:3] = b"new"; os.mkdir("p
 }
 
 #[test]
+#[ignore = "slow tier"]
 fn frequent_operations_count_little_where_rare_ones_are_preferred() {
     // The log's creation and its first write are rare too.
     let script = "for i in $(seq 20); do echo >> log; done; echo > new; mv new snapshot; for i in $(seq 50); do echo >> log; done";
