@@ -122,9 +122,10 @@ rows:
 
   # Disks
   - { fault: power-loss, defect: no-fsync, found-by: lost-writes, survives: kill }
+  # Only the last rename can be lost, and a restart must leave time for a write.
   - fault: power-loss
-    options: { every: 1s, lasting: 50ms }
-    seconds: 8
+    options: { every: 2s, lasting: 50ms }
+    seconds: 24
     defect: no-directory-fsync
     found-by: linearizability
     launches: [python]
@@ -135,7 +136,7 @@ rows:
   - { fault: disk, options: { error: { failing-syncs: 1 } }, defect: ignores-fsync-error, found-by: lost-writes, survives: power-loss }
   - fault: disk
     options: { error: { slow-syncs: 200ms }, power-loss: true, every: 500ms, lasting: 1s }
-    seconds: 5
+    seconds: 10
     defect: ack-before-fsync
     found-by: lost-writes
     launches: [python]
