@@ -23,12 +23,12 @@ cluster:
 workloads:
   - { workload: { register: { keys: 2, ops-per-key: 50 } }, clients: 12, placement: per-node, rate: 50, timeout: 3s }
   # Compare-and-sets race for one key, at first as fast as they can.
-  - { workload: { cas-register: { keys: 1 } }, clients: 9, placement: per-node, rate: { 3s: 2000, 4s: 30 }, arrivals: closed-loop, timeout: 3s }
+  - { workload: { cas-register: { keys: 1, cas-ratio: 0.9, read-ratio: 0.2 } }, clients: 9, placement: per-node, rate: { 3s: 2000, 4s: 30 }, arrivals: closed-loop, timeout: 3s }
   # Each key is written once, so no overwrite hides a lost write.
   - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 10, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 90s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 95s, recovery: 2s, quiesce: 30s }
 
 # `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
@@ -39,6 +39,8 @@ faults:
   - impair: { like: slow, at: 0s, lasting: 20s }
   # With a `leader` check, these take over. Their faults last until another leader is elected.
   - scenario: { name: power-loss-before-failover, at: 35s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
-  - scenario: { name: returning-leader, at: 50s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
-  - scenario: { name: deposed-leader, at: 65s, lasting: 10s, repeat: true, exclusive: true, if-leader: true }
-  - scenario: { name: isolated-leader, at: 75s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: returning-leader, at: 50s, lasting: 13s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: deposed-leader, at: 63s, lasting: 8s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: isolated-leader, at: 71s, lasting: 12s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: failover-in-flight, at: 83s, lasting: 8s, repeat: true, exclusive: true, if-leader: true }
+  - scenario: { name: lagging-follower, at: 91s, lasting: 4s, repeat: true, exclusive: true, if-leader: true }

@@ -147,3 +147,28 @@ power-loss-before-failover:
   - await: { operations: { count: 10, names: [update] } }
   - stop: partition
   - sleep: 500ms
+
+# A leader crashes while slow links carry its updates. They commit without it, but get no reply,
+# so a node that forwards them again applies them twice.
+failover-in-flight:
+  - start: { impair: { groups: [[leader], [follower, others]], how: { delay: 150ms } } }
+  - sleep: 1s
+  - start: { kill: { nodes: leader } }
+  - stop: impair
+  - await: new-leader
+  - await: { operations: { count: 10, names: [update] } }
+  - stop: kill
+  - await: recovery
+
+# A follower misses updates, catches up and restarts. The leader stays, so no election resets what it
+# knows of that follower.
+lagging-follower:
+  - start: { partition: { nodes: follower } }
+  - await: { operations: { count: 20, names: [update] } }
+  - sleep: 1s
+  - stop: partition
+  - sleep: 1s
+  - start: { kill: { nodes: follower } }
+  - sleep: 300ms
+  - stop: kill
+  - await: recovery

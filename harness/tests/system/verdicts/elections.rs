@@ -74,6 +74,11 @@ fn a_leader_check_that_never_passes_does_not_accuse_the_server() {
 
 /// Expects `scenario` to pass the correct Raft server, and to find `anomaly` with `defect`.
 fn assert_scenario_finds(scenario: &str, defect: &str, anomaly: &str) {
+    let workload = json!({ "register": { "write-once": true } });
+    assert_scenario_finds_with(&workload, scenario, defect, anomaly);
+}
+
+fn assert_scenario_finds_with(workload: &Value, scenario: &str, defect: &str, anomaly: &str) {
     require::target(&["python3"]);
     let here = Workspace::new();
     here.schism("init", 0);
@@ -83,7 +88,7 @@ fn assert_scenario_finds(scenario: &str, defect: &str, anomaly: &str) {
     suite["must-elect-within"] = json!("30s");
     suite["cluster"]["target"]["leader"]["command"] = json!(["bash", "-c", check, "{{ip}}"]);
     suite["workloads"] = json!([{
-        "workload": { "register": { "write-once": true } },
+        "workload": workload,
         "clients": 12, "placement": "per-node", "rate": 40, "timeout": "3s",
     }]);
     // The deadline extends the scenario to one round.
@@ -125,4 +130,22 @@ fn a_failover_after_a_power_loss_needs_the_fsync_of_followers() {
         "follower-skips-fsync",
         "lost acknowledged write of",
     );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn an_update_in_flight_at_a_failover_must_not_be_forwarded_again() {
+    let workload = json!({ "cas-register": { "keys": 1 } });
+    assert_scenario_finds_with(
+        &workload,
+        "failover-in-flight",
+        "forwards-again",
+        "of cas-register",
+    );
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_lagging_follower_must_catch_up_under_the_same_leader() {
+    assert_scenario_finds("lagging-follower", "never-resends", "the replicas did not converge");
 }

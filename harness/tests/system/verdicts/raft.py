@@ -124,7 +124,8 @@ class Node(asyncio.DatagramProtocol):
         return self.send(peer, "appended", end - 1)
 
     def on_mismatch(self, peer: str, index: int) -> None:
-        self.next[peer] = index
+        if DEFECT != "never-resends" or not self.match.get(peer):
+            self.next[peer] = index
 
     def on_appended(self, peer: str, index: int) -> None:
         if self.leader == ME:
@@ -156,6 +157,14 @@ class Node(asyncio.DatagramProtocol):
             return self.execute(*command.split())
         if not self.leader:
             return "UNAVAILABLE"
+        reply = await self.forward(command)
+        if DEFECT == "forwards-again" and reply == "UNKNOWN":
+            await asyncio.sleep(0.5)
+            if self.leader:
+                reply = await self.forward(command)
+        return reply
+
+    async def forward(self, command: str) -> str:
         request = random.random()
         self.waiting[request] = asyncio.Future()
         self.send(self.leader, "request", request, command)
