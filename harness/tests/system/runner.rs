@@ -46,6 +46,11 @@ pub(crate) fn skip(reason: impl Into<String>) -> ! {
     panic::resume_unwind(Box::new(Skip(reason.into())))
 }
 
+/// Gives the current test its whole timeout again. A long measurement calls this after each step.
+pub(crate) fn restart_timeout() {
+    nix::unistd::alarm::set(TIMEOUT_SECONDS);
+}
+
 /// Runs an `async` test.
 pub(crate) fn block_on(test: impl Future<Output = ()>) {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -122,7 +127,7 @@ impl Test {
     }
 
     fn run_here(&self) {
-        nix::unistd::alarm::set(TIMEOUT_SECONDS);
+        restart_timeout();
         if let Err(payload) = panic::catch_unwind(self.function) {
             let skip = payload.downcast::<Skip>().unwrap_or_else(|it| panic::resume_unwind(it));
             fs::write(env::var_os(SKIP_FILE).unwrap(), skip.0).unwrap();

@@ -8,6 +8,7 @@ use itertools::Itertools as _;
 use super::case::Outcome;
 use super::table::Table;
 use super::{is_selected, objects, run_all, selected_launches, workspace_with_c_server};
+use crate::runner::restart_timeout;
 use crate::workspace::project;
 
 #[test]
@@ -18,6 +19,7 @@ fn every_defect_is_found_at_the_first_attempt_nine_times_in_ten() {
     let table = Table::read();
     let runs = selected_launches(&table).into_iter().cartesian_product(1..=seeds).collect_vec();
     let mut attempts = run_all(&runs, |&((row, launch), seed), name| {
+        restart_timeout();
         let (_, defective) = &table.cases(row, launch)[0];
         let (outcome, transcript) = defective.attempt(&here, name, seed, 1);
         if outcome != Outcome::Found {
@@ -26,7 +28,10 @@ fn every_defect_is_found_at_the_first_attempt_nine_times_in_ten() {
         (row.title(launch), outcome == Outcome::Found)
     });
     if is_selected(&["objects"]) {
-        let results = (1..=seeds).flat_map(|seed| objects::attempt(&here, seed));
+        let results = (1..=seeds).flat_map(|seed| {
+            restart_timeout();
+            objects::attempt(&here, seed)
+        });
         attempts
             .extend(results.map(|(defect, is_found)| (format!("none {defect} objects"), is_found)));
     }
