@@ -5,7 +5,7 @@
 
 Engines are installed into DIRECTORY once, and reports are kept in DIRECTORY/runs. Each PATTERN is a regular expression
 that selects cases by their test or package. Needs Debian 12, pip, cargo, the tools of .ci/install, and `schism` on the
-PATH or in SCHISM_TEST_BINARY.
+PATH or in SCHISM_TEST_BINARY. SCHISM_TEST_DEPTH sets the depth of the tests that must be valid.
 """
 
 import json
@@ -46,7 +46,7 @@ CASES = [
         "hole in `write db.wal`": "wrong data",
     }, "--depth 1"),
     Case("kuzu-index", "pip kuzu==0.11.3", {"crash after `write db`, with nothing lost": "duplicated primary key"},
-         "--depth 2 --by kill"),
+         "--by kill"),
     Case("libmdbx", "pip libmdbx==0.3.2", {"lost `write mdbx.dat`": "MDBX_CORRUPTED"}),
     Case("rocksdb", "pip rocksdict==0.3.29", {"hole in `write MANIFEST-*`": "checksum mismatch"}, "--depth 1"),
     Case("sled", "cargo", {
@@ -113,8 +113,10 @@ def run(case: Case, schism: Path, directory: Path) -> str:
         install(case.source, prefix)
     except subprocess.CalledProcessError:
         return "NOT RUN: failed to install the engine"
+    depth = os.environ.get("SCHISM_TEST_DEPTH")
+    search = ["--depth", depth] if depth and not case.causes else case.options.split()
     # With several jobs, the titles of causes can vary.
-    options = ["--jobs", "1", "--no-call-stacks", "--runs", str(runs), *case.options.split()]
+    options = ["--jobs", "1", "--no-call-stacks", "--runs", str(runs), *search]
     command = [str(schism), "crash-points", f"{case.test}.yaml", *options]
     code = subprocess.call(command, cwd=HERE, env=environment(schism, prefix))
     if code != (1 if case.causes else 0):

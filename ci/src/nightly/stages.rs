@@ -86,7 +86,7 @@ pub(super) const STAGES: &[Stage] = &[
         name: "engines",
         about: "the crash tests of ci/examples/engines, with their published causes; filters: engines",
         prerequisites: Prerequisite::ENGINES,
-        run: |job| run(release_script(job, "ci/examples/engines/run.py")?.args(&job.filters)),
+        run: run_engines,
     },
 ];
 
@@ -217,6 +217,14 @@ fn run_targets(job: &Job<'_>) -> Result<()> {
     let suites = matching(TARGET_SUITES, &job.filters)?;
     let patterns: Vec<String> = suites.iter().map(|suite| format!("^{suite} ")).collect();
     run_old_releases(job, &patterns, "1")
+}
+
+fn run_engines(job: &Job<'_>) -> Result<()> {
+    let mut script = release_script(job, "ci/examples/engines/run.py")?;
+    if job.is_short {
+        script.env("SCHISM_TEST_DEPTH", "1");
+    }
+    run(script.args(&job.filters))
 }
 
 fn run_old_releases(job: &Job<'_>, patterns: &[String], seeds: &str) -> Result<()> {
