@@ -1,6 +1,6 @@
 //! Inspects one thread of another process through `/proc`.
 //!
-//! Source: `proc_pid_syscall(5)`, `pidfd_open(2)`.
+//! Source: `proc_pid_syscall(5)`, `proc_pid_io(5)`, `pidfd_open(2)`.
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
@@ -75,6 +75,13 @@ impl Thread {
     /// Returns the first word after `key` in its status.
     pub(crate) fn status(&self, key: &str) -> Option<String> {
         read_field(&self.directory.join("status"), key)
+    }
+
+    /// Returns how many calls of the `write` family it has completed, if the kernel counts them.
+    pub(crate) fn completed_writes(&self) -> Option<u64> {
+        // The file `io` of its own directory has the sum of all threads.
+        let task = self.directory.join("task").join(self.directory.file_name()?);
+        read_field(&task.join("io"), "syscw:")?.parse().ok()
     }
 
     /// Whether it runs, or waits only for a CPU, a disk or FUSE.

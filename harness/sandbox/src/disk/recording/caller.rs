@@ -6,7 +6,8 @@ use std::fmt;
 use nix::libc;
 use serde::{Deserialize, Serialize};
 
-use super::Operation;
+use super::{Effect, Operation};
+use crate::disk::survival::SECTOR_BYTES;
 use crate::process::thread::Thread;
 
 thread_local! {
@@ -23,16 +24,26 @@ pub struct Caller {
     /// The name of the system call, where `/proc` shows it.
     pub system_call: Option<String>,
     is_synchronous_write: bool,
+    /// Tells the thread's calls of the `write` family apart.
+    #[serde(skip)]
+    write_number: Option<u64>,
 }
 
 impl Caller {
     /// Identifies a thread that waits for the disk.
     pub(in crate::disk) fn identify(thread: u32) -> Caller {
-        let registers = Thread::find(thread).and_then(|it| it.registers());
+        let found = Thread::find(thread);
+        let registers = found.as_ref().and_then(Thread::registers);
         let name = registers.and_then(|it| {
             if it.program_counter == 0 { Some("io_uring_enter") } else { name_of(it.system_call) }
         });
-        Caller { thread, system_call: name.map(str::to_owned), is_synchronous_write: false }
+        let writer = found.filter(|_| name.is_some_and(|it| it.contains("write")));
+        Caller {
+            thread,
+            system_call: name.map(str::to_owned),
+            is_synchronous_write: false,
+            write_number: writer.and_then(|it| it.completed_writes()),
+        }
     }
 
     pub(in crate::disk) fn is_asynchronous(&self) -> bool {
@@ -58,6 +69,27 @@ impl Operation {
     /// Whether it is a write with `O_SYNC`, `O_DSYNC` or `RWF_DSYNC`, which a kill cannot separate from its sync.
     pub fn is_synchronous_write(&self) -> bool {
         self.caller.as_ref().is_some_and(|it| it.is_synchronous_write)
+    }
+
+    /// Whether it is a write that ends within a sector, and whose call may go on.
+    ///
+    /// FUSE ends a request where the program's buffer has a page fault. That is no place to tear a write.
+    pub(super) fn may_continue(&self) -> bool {
+        self.caller.as_ref().is_some_and(|it| it.write_number.is_some())
+            && self.written().is_some_and(|it| !it.end.is_multiple_of(SECTOR_BYTES))
+    }
+
+    /// Extends this write by `next`, if that is the next part of the same call.
+    pub(super) fn join(&mut self, next: &Operation) -> bool {
+        let (Effect::Write { range, .. }, Some(more)) = (&mut self.effect, next.written()) else {
+            return false;
+        };
+        let is_next_part = self.caller == next.caller && range.end == more.start;
+        if is_next_part {
+            range.end = more.end;
+            self.number = next.number;
+        }
+        is_next_part
     }
 }
 

@@ -73,6 +73,8 @@ pub struct Recorder {
 struct Log {
     operations: BufWriter<File>,
     bytes: BufWriter<File>,
+    /// The last operation, which is not in `operations` yet because its call may go on.
+    unfinished: Option<Operation>,
     count: usize,
     data_bytes: u64,
     matching_fsyncs: usize,
@@ -100,6 +102,7 @@ impl Recorder {
         let log = Log {
             operations,
             bytes,
+            unfinished: None,
             count: 0,
             data_bytes: 0,
             matching_fsyncs: 0,
@@ -132,8 +135,7 @@ impl Recorder {
             let (position, time) = ((self.position)(), SystemTime::now());
             let caller = call.as_ref().and_then(|_| Caller::current());
             let operation = Operation { position, caller, number, time, call, effect };
-            log.stacks.observe(&operation);
-            log.error = log.append(&operation, data, self.options.limit_bytes).err();
+            log.error = log.append(operation, data, self.options.limit_bytes).err();
         }
         log.count - 1
     }
@@ -172,12 +174,38 @@ impl Recorder {
 }
 
 impl Log {
-    fn append(&mut self, operation: &Operation, data: &[u8], limit_bytes: u64) -> io::Result<()> {
+    fn append(
+        &mut self,
+        mut operation: Operation,
+        data: &[u8],
+        limit_bytes: u64,
+    ) -> io::Result<()> {
         if self.data_bytes + self.count as u64 * OPERATION_BYTES > limit_bytes {
             let text = format!("the recording exceeds its limit of {} MiB", limit_bytes >> 20);
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
         }
-        self.operations.write_all((serde_json::to_string(operation)? + "\n").as_bytes())?;
+        let mut is_joined = false;
+        if let Some(mut last) = self.unfinished.take() {
+            is_joined = last.join(&operation);
+            if is_joined {
+                self.count -= 1;
+                operation = last;
+            } else {
+                self.write(&last)?;
+            }
+        }
+        if !is_joined {
+            self.stacks.observe(&operation);
+        }
+        if operation.may_continue() {
+            self.unfinished = Some(operation);
+        } else {
+            self.write(&operation)?;
+        }
         self.bytes.write_all(data)
+    }
+
+    fn write(&mut self, operation: &Operation) -> io::Result<()> {
+        self.operations.write_all((serde_json::to_string(operation)? + "\n").as_bytes())
     }
 }
