@@ -175,6 +175,11 @@ impl Recoveries<'_, '_> {
             operations[start..end].iter().filter_map(Operation::shape).collect();
         let has_turn = |kind: String| self.take_turn(first.point, &kind, depth.saturating_add(1));
         let is_rare = has_turn(format!("{shapes:?}"));
+        let next_sync = points().find(|it| *it >= ready && operations[*it].is_sync());
+        // A gap leaves stale data behind it, which a recovery must remove durably before new data fills the gap.
+        let fills_gap = is_thorough
+            && first.survivor().is_some()
+            && self.take_turn(first.point, "gap", SIMILAR_LOSSES.saturating_mul(depth));
         let mut second = first.point.continue_in(&run.recording)?;
         for point in &schedule.points {
             second.advance_to(point.index)?;
@@ -193,6 +198,11 @@ impl Recoveries<'_, '_> {
                 && has_turn(format!("{:?} {}", context(), point.index == last))
             {
                 sets.extend(self.trial.loss_sets(&second, &schedule.classes, depth));
+            }
+            if fills_gap && Some(point.index) == next_sync {
+                let is_by_recovery = |loss: &Loss| (start..ready).contains(&loss.operation);
+                let all = self.trial.loss_sets(&second, &schedule.classes, depth);
+                sets.extend(all.filter(|it| it.first().is_some_and(is_by_recovery)));
             }
             let follows_write =
                 point.index == last && recovered != last || Some(point.index) == acknowledged;

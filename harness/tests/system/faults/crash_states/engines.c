@@ -106,6 +106,35 @@ static void file_system(void) {
     puts("1");
 }
 
+// Writes one sector, from a buffer whose second page was never touched.
+static void split_write(void) {
+    char *buffer = mmap(NULL, 2 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    memset(buffer, 1, PAGE);
+    assert(pwrite(db, buffer + PAGE - 100, 512, PAGE) == 512 && !fdatasync(db));
+    puts("1");
+}
+
+// Each record fills the next page with its epoch, which must not fall. A recovery clears what follows a gap.
+// Broken: does not sync that before the gap is filled.
+static int clear_tail(const char *step) {
+    static char records[PAGE];
+    int end = 0;
+    for (; get(db, end); end++) assert(!end || get(db, end) >= get(db, end - 1));
+    for (int page = end; page < 8; page++)
+        if (get(db, page)) assert(pwrite(db, records, PAGE, page * PAGE) == PAGE && (!correct || !fdatasync(db)));
+    if (!strcmp(step, "check")) {
+        for (int n; scanf("%d", &n) == 1;) assert(end >= n);
+        return 0;
+    }
+    int is_first = !strcmp(step, "workload");
+    memset(records, is_first ? 1 : 2, PAGE);
+    for (int count = is_first ? 4 : 1; count > 0; count--) {
+        assert(pwrite(db, records, PAGE, end++ * PAGE) == PAGE);
+        if (count % 2) assert(!fdatasync(db) && printf("%d\n", end));
+    }
+    return 0;
+}
+
 static void on_alarm(int number) { (void)number; }
 
 // Has a handler without SA_RESTART, which interrupts none of these calls on a real disk. Broken: does not sync.
@@ -136,6 +165,7 @@ int main(int count, char **arguments) {
     correct = !strcmp(arguments[2], "correct");
     db = open("db", O_RDWR | O_CREAT, 0600);
     if (!strcmp(arguments[3], "setup")) return ftruncate(db, SIZE) || creat("log", 0600) < 0;
+    if (has("clear-tail")) return clear_tail(arguments[3]);
     if (!strcmp(arguments[3], "check")) {
         for (int n; scanf("%d", &n) == 1;) assert(!n || get(db, n) == n);
         assert(!has("write-ahead") || get(db, 1) <= get(open("log", O_RDONLY), 0));
@@ -150,6 +180,7 @@ int main(int count, char **arguments) {
         assert(!msync(map, SIZE, MS_SYNC));
         puts("1");
     }
+    if (has("split")) split_write();
     if (has("tmpfile")) temporary_file();
     if (has("syncfs")) file_system();
     if (has("timer")) timer();

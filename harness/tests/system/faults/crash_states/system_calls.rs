@@ -19,7 +19,7 @@ fn select(here: &Workspace, engine: &str, variant: &str) {
     let step = |step: &str| json!(["./engines", engine, variant, step]);
     let mut test =
         json!({"setup": step("setup"), "workload": step("workload"), "check": step("check")});
-    if engine.contains("resume") {
+    if engine.contains("resume") || engine == "clear-tail" {
         test["write"] = step("write");
     }
     here.write("test.yaml", &test.to_string());
@@ -59,6 +59,21 @@ fn a_mapped_page_can_reach_the_disk_before_the_log() {
 #[ignore = "slow tier"]
 fn a_mapped_store_stays_unsynced_across_a_kill() {
     find(&["mapped-resume"], "lost `write db`");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_recovery_must_clear_stale_records_durably() {
+    find(&["clear-tail"], "lost `write db`");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_page_fault_in_the_buffer_does_not_split_a_sector() {
+    let here = compile_engines();
+    select(&here, "split", "correct");
+    search(&here, "test.yaml", 0);
+    assert_has(&here.read("result/trace-1.txt"), "write db (offset 4096, 512 bytes)");
 }
 
 #[test]
