@@ -35,7 +35,7 @@ fn init_writes_nothing_if_one_of_its_files_exists() {
 #[test]
 fn the_leader_scenarios_run_undisturbed_and_only_with_a_leader_check() {
     let template = include_str!("../../../templates/init/suite.yaml");
-    for (key, scenarios) in [("# leader:", 0), ("leader:", 4)] {
+    for (key, scenarios) in [("# leader:", 0), ("leader:", 6)] {
         let suite = Suite::parse("suite.yaml", &template.replace("# leader:", key)).unwrap();
         for seed in 0..20 {
             let plan = Plan::resolve(suite.clone(), seed);
