@@ -1,5 +1,6 @@
 //! Shares `timeouts.recovery` among all waits for the cluster to serve again, and paces their retries.
 
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -17,6 +18,8 @@ const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 pub(super) struct RecoveryTimer {
     start: Instant,
     slowest_answer: Duration,
+    /// Shared like the timeout, because nodes also wait for a CPU between the loops.
+    credit: Arc<Mutex<CpuCredit>>,
 }
 
 /// The state of one loop that waits for the cluster to recover.
@@ -24,12 +27,14 @@ pub(super) struct Retries {
     start: Instant,
     deadline: Instant,
     was_announced: bool,
-    credit: CpuCredit,
+    credit: Arc<Mutex<CpuCredit>>,
 }
 
 impl RecoveryTimer {
-    pub(super) fn start() -> RecoveryTimer {
-        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO }
+    pub(super) fn start(supervisor: &Supervisor<'_>) -> RecoveryTimer {
+        let timeout = supervisor.run.plan.suite.recovery_timeout();
+        let credit = Arc::new(Mutex::new(CpuCredit::start(timeout, &supervisor.cluster)));
+        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, credit }
     }
 
     pub(super) fn elapsed(&self) -> Duration {
@@ -56,8 +61,7 @@ impl RecoveryTimer {
         let start = Instant::now();
         let timeout = supervisor.run.plan.suite.recovery_timeout();
         let deadline = (self.start + timeout).max(start + timeout / 10);
-        let credit = CpuCredit::start(timeout, &supervisor.cluster);
-        Retries { start, deadline, was_announced: false, credit }
+        Retries { start, deadline, was_announced: false, credit: Arc::clone(&self.credit) }
     }
 }
 
@@ -71,7 +75,8 @@ impl Retries {
     ) -> Result<bool> {
         supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
-            self.deadline = Instant::now() + self.credit.extend(supervisor)?.unwrap_or_default();
+            let mut credit = self.credit.lock().unwrap_or_else(PoisonError::into_inner);
+            self.deadline = Instant::now() + credit.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() || supervisor.nemesis.has_seen_crash() {

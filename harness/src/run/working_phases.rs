@@ -103,7 +103,7 @@ pub(super) async fn run_timeline(
         work.supervisor.cluster.supervising(work.workers.await_script()).await??;
     }
     work.abandonment.record_gaps(plan, recorder)?;
-    let mut timer = RecoveryTimer::start();
+    let mut timer = RecoveryTimer::start(work.supervisor);
     let has_recovered = work.extend_recovery(&timer).await?;
     if has_recovered {
         work.await_stable_nodes().await?;
@@ -113,7 +113,7 @@ pub(super) async fn run_timeline(
     let generators = work.stop().await?;
     // Only the time that clients have waited in vain counts against `timeouts.recovery`.
     if has_recovered {
-        timer = RecoveryTimer::start();
+        timer = RecoveryTimer::start(supervisor);
     } else {
         timer.exclude_time(end);
     }
