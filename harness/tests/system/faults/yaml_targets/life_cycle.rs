@@ -61,7 +61,7 @@ fn roles_wait_for_their_dependencies_and_jobs_find_nodes_by_name() {
 
 #[test]
 #[ignore = "slow tier"]
-fn a_kill_between_two_restarts_holds_the_node_and_then_releases_it() {
+fn a_node_that_is_killed_between_two_restarts_comes_back() {
     let script =
         format!(": >up; test -e done && exec sleep 600; {}; exit 3", await_file("request"));
     let faults = "kill: { at: 1200ms, lasting: 300ms }";
