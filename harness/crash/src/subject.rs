@@ -111,7 +111,7 @@ pub struct Check {
 }
 
 /// What a check consists of.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Steps {
     /// Start, read, write, restart and read.
     All,
@@ -121,6 +121,8 @@ pub enum Steps {
     Recover,
     /// Start, read, mark the recording, and write. *Requires* a recorder.
     RecoverAndWrite,
+    /// Mark the recording, and write without a check before. *Requires* commands and a recorder.
+    Write,
 }
 
 /// The result of a check: `None` if the program has passed.

@@ -99,21 +99,23 @@ impl CommandSubject {
         }
     }
 
-    fn run_steps(&self, steps: &Steps) -> Result<Outcome> {
+    fn run_steps(&self, steps: Steps) -> Result<Outcome> {
         match (steps, &self.commands.write) {
             (Steps::All, _) => self.read_write_read(),
             (Steps::ReadCorrupted, _) => {
                 let detected = self.commands.corruption_exit_code.map(|it| it.get().into());
                 self.run("the check", &self.commands.check, Prints::Messages, detected)
             }
-            (Steps::RecoverAndWrite, Some(write)) => {
-                if let Some(symptom) = self.read("the check")? {
+            (Steps::RecoverAndWrite | Steps::Write, Some(write)) => {
+                if steps == Steps::RecoverAndWrite
+                    && let Some(symptom) = self.read("the check")?
+                {
                     return Ok(Some(symptom));
                 }
                 self.disk().mark()?;
                 self.run("the write after the recovery", write, Prints::Acknowledgements, None)
             }
-            (Steps::Recover | Steps::RecoverAndWrite, _) => self.read("the check"),
+            (Steps::Recover | Steps::RecoverAndWrite | Steps::Write, _) => self.read("the check"),
         }
     }
 
@@ -242,9 +244,9 @@ impl Subject for CommandSubject {
             .timeout
             .unwrap_or(DEFAULT_TIMEOUT)
             .min(check.timeout.unwrap_or(Duration::MAX));
-        let Some(options) = &check.recorder else { return self.run_steps(&check.steps) };
+        let Some(options) = &check.recorder else { return self.run_steps(check.steps) };
         self.mount(options.clone())?;
-        let outcome = self.run_steps(&check.steps)?;
+        let outcome = self.run_steps(check.steps)?;
         self.disk().mark()?;
         self.shell.data.unmount()?;
         fs::write(options.directory.join(ACKNOWLEDGED), &*self.shell.terminal.output())?;

@@ -103,11 +103,7 @@ impl Trial<'_> {
             Steps::All
         };
         let mut attempt = |timeout| {
-            check_files(
-                worker,
-                state.files,
-                state.run.check_at(state.point, steps.clone(), timeout),
-            )
+            check_files(worker, state.files, state.run.check_at(state.point, steps, timeout))
         };
         let mut outcome = attempt(self.quick_timeout)?;
         if outcome.as_ref().is_some_and(|it| {

@@ -9,6 +9,7 @@ mod control;
 mod corruption;
 mod explanation;
 mod fsync_errors;
+mod gaps;
 mod point_checker;
 mod power_loss;
 mod recovery;

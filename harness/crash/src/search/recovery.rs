@@ -18,10 +18,10 @@ use super::schedule::Schedule;
 use super::trial::{Task, Trial, check_files};
 use super::{Fault, lock};
 use crate::worker::Worker;
-use crate::{Check, Recorded};
+use crate::{Check, Recorded, Steps};
 
 /// How many states with similar losses have their recovery recorded, for each level of depth.
-const SIMILAR_LOSSES: usize = 4;
+pub(super) const SIMILAR_LOSSES: usize = 4;
 
 pub(super) struct Recoveries<'a, 't> {
     pub(super) trial: &'a Trial<'t>,
@@ -50,8 +50,10 @@ impl Recoveries<'_, '_> {
                     for losses in sets.iter().take_while(|_| trial.has_budget()) {
                         let first =
                             Crash { run, point: &point, losses, state: point.apply(losses)? };
-                        let joined = self.record(worker, &first, is_kill && losses.is_empty())?;
+                        let is_kill = is_kill && losses.is_empty();
+                        let joined = self.record(worker, &first, is_kill, run.recovery_steps())?;
                         self.crash_again(worker, &first, &joined, depth)?;
+                        self.crash_after_gap(worker, &first, &joined, depth)?;
                     }
                     Ok(())
                 }) as Task<'_>)
@@ -120,8 +122,14 @@ impl Recoveries<'_, '_> {
         Ok(chosen)
     }
 
+    /// Whether the write after a recovery is crashed at its own points too.
+    pub(super) fn is_thorough(&self, depth: usize) -> bool {
+        let is_server = self.trial.subject.commands().is_none();
+        depth > 1 || self.trial.search.options.has_extra_states && !is_server
+    }
+
     /// Returns true for the first `limit` calls with each `kind` and model.
-    fn take_turn(&self, point: &CrashPoint<'_>, kind: &str, limit: usize) -> bool {
+    pub(super) fn take_turn(&self, point: &CrashPoint<'_>, kind: &str, limit: usize) -> bool {
         let mut turns = lock(&self.turns);
         let count = turns.entry(format!("{:?} {kind}", point.model)).or_default();
         let has_turn = *count < limit;
@@ -130,13 +138,18 @@ impl Recoveries<'_, '_> {
     }
 
     /// Returns the run up to the `first` crash, continued by its recovery. That ends at `facts.ready`.
-    fn record(&self, worker: &mut Worker<'_>, first: &Crash<'_>, is_kill: bool) -> Result<Run> {
+    pub(super) fn record(
+        &self,
+        worker: &mut Worker<'_>,
+        first: &Crash<'_>,
+        is_kill: bool,
+        steps: Steps,
+    ) -> Result<Run> {
         let options = self.trial.recorder_options();
         // The state has passed already. If this start fails, so does the state that it ends in.
         self.trial.record_uninterrupted(options.clone(), |options| {
-            let check =
-                Check { recorder: Some(options), ..self.run.recovery_at(first.point.index) };
-            check_files(worker, &first.state.snapshot, check)
+            let check = self.run.check_at(first.point.index, steps, None);
+            check_files(worker, &first.state.snapshot, Check { recorder: Some(options), ..check })
         })?;
         let recording = first
             .point
@@ -148,6 +161,7 @@ impl Recoveries<'_, '_> {
         let facts = Recorded { first: first.point.index, ready, last, ..self.run.facts.clone() };
         let mut run = Run::new(recording, facts, options.directory, self.trial.subject)?;
         run.shared_position = self.run.position(first.point.index);
+        run.steps = steps;
         Ok(run)
     }
 
@@ -169,17 +183,11 @@ impl Recoveries<'_, '_> {
         let recovered = points().find(|it| *it >= ready).unwrap_or(last);
         let acknowledged =
             points().find(|it| !is_server && run.position(*it) > run.shared_position);
-        let is_thorough = depth > 1 || self.trial.search.options.has_extra_states && !is_server;
-        let end = if is_thorough { last } else { recovered };
+        let end = if self.is_thorough(depth) { last } else { recovered };
         let shapes: BTreeSet<String> =
             operations[start..end].iter().filter_map(Operation::shape).collect();
         let has_turn = |kind: String| self.take_turn(first.point, &kind, depth.saturating_add(1));
         let is_rare = has_turn(format!("{shapes:?}"));
-        let next_sync = points().find(|it| *it >= ready && operations[*it].is_sync());
-        // A gap leaves stale data behind it, which a recovery must remove durably before new data fills the gap.
-        let fills_gap = is_thorough
-            && first.survivor().is_some()
-            && self.take_turn(first.point, "gap", SIMILAR_LOSSES.saturating_mul(depth));
         let mut second = first.point.continue_in(&run.recording)?;
         for point in &schedule.points {
             second.advance_to(point.index)?;
@@ -198,11 +206,6 @@ impl Recoveries<'_, '_> {
                 && has_turn(format!("{:?} {}", context(), point.index == last))
             {
                 sets.extend(self.trial.loss_sets(&second, &schedule.classes, depth));
-            }
-            if fills_gap && Some(point.index) == next_sync {
-                let is_by_recovery = |loss: &Loss| (start..ready).contains(&loss.operation);
-                let all = self.trial.loss_sets(&second, &schedule.classes, depth);
-                sets.extend(all.filter(|it| it.first().is_some_and(is_by_recovery)));
             }
             let follows_write =
                 point.index == last && recovered != last || Some(point.index) == acknowledged;

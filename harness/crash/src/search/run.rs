@@ -18,6 +18,8 @@ pub(super) struct Run {
     pub(super) directory: PathBuf,
     /// The output up to this position is the workload's. Recoveries differ in what follows.
     pub(super) shared_position: u64,
+    /// What was recorded after the first crash, if there is one.
+    pub(super) steps: Steps,
     output: Vec<u8>,
     /// The offsets of a server's positions, which count lines. Those of commands count bytes.
     line_starts: Option<Vec<usize>>,
@@ -34,7 +36,15 @@ impl Run {
         let ends = output.iter().positions(|it| *it == b'\n').map(|it| it + 1);
         let line_starts =
             subject.commands().is_none().then(|| [0].into_iter().chain(ends).collect());
-        Ok(Run { recording, facts, directory, shared_position: u64::MAX, output, line_starts })
+        Ok(Run {
+            recording,
+            facts,
+            directory,
+            shared_position: u64::MAX,
+            steps: Steps::All,
+            output,
+            line_starts,
+        })
     }
 
     pub(super) fn position(&self, point: usize) -> u64 {
@@ -89,10 +99,9 @@ impl Run {
         }
     }
 
-    /// Returns the request to recover from a crash at `point`, and to write if that can be crashed.
-    pub(super) fn recovery_at(&self, point: usize) -> Check {
-        let steps = if self.facts.is_repeatable { Steps::RecoverAndWrite } else { Steps::Recover };
-        self.check_at(point, steps, None)
+    /// Returns the steps that recover from a crash, and write if that can be crashed.
+    pub(super) fn recovery_steps(&self) -> Steps {
+        if self.facts.is_repeatable { Steps::RecoverAndWrite } else { Steps::Recover }
     }
 
     pub(super) fn is_first_start(&self, point: usize) -> bool {

@@ -9,9 +9,9 @@ use sandbox::disk::recording::{CallStack, RecorderOptions, Recording, Snapshot, 
 use super::explanation::Crash;
 use super::run::Run;
 use super::trial::{Trial, check_files};
-use crate::Check;
 use crate::report::OperationStack;
 use crate::scratch::Storage;
+use crate::{Check, Steps};
 
 /// An operation whose stack a cause should show.
 #[derive(Clone)]
@@ -19,8 +19,16 @@ pub(super) struct WantedStack {
     index: usize,
     is_lost: bool,
     request: StackRequest,
-    /// The point and the files of the first crash, if the operation follows one.
-    recovery: Option<(usize, Snapshot)>,
+    /// `None` for an operation of the workload.
+    recovery: Option<Recovery>,
+}
+
+/// What to record again for an operation that follows a first crash.
+#[derive(Clone)]
+struct Recovery {
+    point: usize,
+    files: Snapshot,
+    steps: Steps,
 }
 
 impl Crash<'_> {
@@ -40,7 +48,11 @@ impl Crash<'_> {
             } else {
                 first.map_or(self.run, |it| it.run).recording.stack_request(index)
             };
-            let recovery = recovery.map(|it| (it.point.index, it.state.snapshot.clone()));
+            let recovery = recovery.map(|it| Recovery {
+                point: it.point.index,
+                files: it.state.snapshot.clone(),
+                steps: self.run.steps,
+            });
             wanted.extend(request.map(|request| WantedStack {
                 index,
                 is_lost: Some(index) != kept,
@@ -66,7 +78,7 @@ impl Trial<'_> {
         let mut of_workload = Vec::new();
         for (&cause, stacks) in &by_cause {
             for wanted in stacks {
-                let Some((point, files)) = &wanted.recovery else {
+                let Some(Recovery { point, files, steps }) = &wanted.recovery else {
                     of_workload.push((cause, wanted));
                     continue;
                 };
@@ -74,7 +86,8 @@ impl Trial<'_> {
                     stacks: vec![wanted.request.clone()],
                     ..self.recorder_options()
                 };
-                let check = Check { recorder: Some(options.clone()), ..run.recovery_at(*point) };
+                let check =
+                    Check { recorder: Some(options.clone()), ..run.check_at(*point, *steps, None) };
                 check_files(&mut self.take_worker()?, files, check)?;
                 self.add_stack(cause, wanted, &options.directory, 0);
             }

@@ -61,7 +61,7 @@ impl Server {
         self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;
         (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
-        facts.after_restart = self.verify(&Steps::All).await?;
+        facts.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         facts.not_checked.extend(limits.flat_map(|it| it.not_checked));
         self.require_update(setup, &mut facts)?;

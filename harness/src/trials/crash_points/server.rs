@@ -148,7 +148,7 @@ impl Server {
             };
             instance.data.record(options.clone(), Box::new(position))?;
         }
-        let outcome = self.verify(&check.steps).await?;
+        let outcome = self.verify(check.steps).await?;
         self.kill().await?;
         if let Some(options) = &check.recorder {
             self.mounted()?.mark()?;

@@ -44,7 +44,7 @@ enum Stop {
 
 impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
-    pub(super) async fn verify(&mut self, steps: &Steps) -> Result<Outcome> {
+    pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.note(&CrashState { corrupted: matches!(steps, Steps::ReadCorrupted) });
         let longest = self
             .plan
@@ -115,7 +115,7 @@ impl Server {
         Ok(history)
     }
 
-    async fn first_start(&mut self, steps: &Steps) -> Result<()> {
+    async fn first_start(&mut self, steps: Steps) -> Result<()> {
         self.start().await?;
         if self.position <= 2 * self.setup_operations().len() {
             // The crash may have interrupted the setup. If it has not, a second one may fail.
@@ -145,7 +145,7 @@ impl Server {
     async fn second_start(&mut self) -> Result<()> {
         self.kill().await?;
         self.start().await?;
-        self.read_all(&Steps::All).await?;
+        self.read_all(Steps::All).await?;
         self.require_no_crash()?;
         self.require_no_failed_assertion()
     }
@@ -274,7 +274,7 @@ impl Server {
     }
 
     /// Reads all data. A broker may redeliver only after a timeout, so drains are repeated.
-    async fn read_all(&mut self, steps: &Steps) -> Result<()> {
+    async fn read_all(&mut self, steps: Steps) -> Result<()> {
         self.session.final_reads = Some(self.session.events.len());
         let start = Instant::now();
         loop {

@@ -115,14 +115,19 @@ static void split_write(void) {
 }
 
 // Each record fills the next page with its epoch, which must not fall. A recovery clears what follows a gap.
-// Broken: does not sync that before the gap is filled.
+// Broken: does not sync that before the gap is filled. With `synced`, each start syncs first, and clears
+// even empty pages. With `readonly`, only writers recover. With `separate`, only the check does.
 static int clear_tail(const char *step) {
     static char records[PAGE];
     int end = 0;
+    int is_check = !strcmp(step, "check");
+    int recovers = !has(is_check ? "readonly" : "separate");
+    assert(!has("synced") || !fdatasync(db));
     for (; get(db, end); end++) assert(!end || get(db, end) >= get(db, end - 1));
-    for (int page = end; page < 8; page++)
-        if (get(db, page)) assert(pwrite(db, records, PAGE, page * PAGE) == PAGE && (!correct || !fdatasync(db)));
-    if (!strcmp(step, "check")) {
+    for (int page = end; recovers && page < 8; page++)
+        if (get(db, page) || has("synced")) assert(pwrite(db, records, PAGE, page * PAGE) == PAGE);
+    assert(!recovers || !correct || !fdatasync(db));
+    if (is_check) {
         for (int n; scanf("%d", &n) == 1;) assert(end >= n);
         return 0;
     }

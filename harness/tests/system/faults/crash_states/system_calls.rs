@@ -19,7 +19,7 @@ fn select(here: &Workspace, engine: &str, variant: &str) {
     let step = |step: &str| json!(["./engines", engine, variant, step]);
     let mut test =
         json!({"setup": step("setup"), "workload": step("workload"), "check": step("check")});
-    if engine.contains("resume") || engine == "clear-tail" {
+    if engine.contains("resume") || engine.contains("clear-tail") {
         test["write"] = step("write");
     }
     here.write("test.yaml", &test.to_string());
@@ -64,7 +64,8 @@ fn a_mapped_store_stays_unsynced_across_a_kill() {
 #[test]
 #[ignore = "slow tier"]
 fn a_recovery_must_clear_stale_records_durably() {
-    find(&["clear-tail"], "lost `write db`");
+    let engines = ["clear-tail", "synced-clear-tail", "readonly-clear-tail", "separate-clear-tail"];
+    find(&engines, "lost `write db`");
 }
 
 #[test]
