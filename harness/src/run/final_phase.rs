@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Followers, Phase};
-use checker::{AwaitedData, Budget, Function, History, Operation, Verdict};
+use checker::{
+    AwaitedData, Budget, Checker as _, Convergence, Function, History, Operation, Verdict,
+};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep_until};
 use workloads::{Invocation, OperationKind, Workload};
@@ -55,12 +57,13 @@ impl FinalPhase<'_, '_> {
             self.run.clients.workloads.iter().zip(&self.run.plan.suite.workloads)
         {
             let reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
-            self.read_all_nodes(&**workload, load, reads, &history).await?;
+            self.read_all_nodes(&**workload, load, reads.clone(), &history).await?;
             if self.run.clients.lacks_local_reads(&**workload) {
                 self.run.recorder.note(&local_reads::unsupported(workload.keyspace()))?;
             }
             // A replica that lags would answer a transaction with stale data, which is no violation.
             if is_at_rest {
+                self.reread_while_divergent(&**workload, load, &reads, &history).await?;
                 self.read_transactions(&**workload, load, &history).await?;
                 self.drain(&**workload, load, &history).await?;
             }
@@ -108,6 +111,35 @@ impl FinalPhase<'_, '_> {
             self.run
                 .recorder
                 .not_checked(&format!("the final state of {key} on {node}: {error}"))?;
+        }
+        Ok(())
+    }
+
+    /// Repeats the final reads while copies differ, for as long as replicas may lag. They were equal at
+    /// rest, but an indeterminate update can take effect at any later time.
+    async fn reread_while_divergent(
+        &mut self,
+        workload: &dyn Workload,
+        load: &Load,
+        reads: &[Invocation],
+        history: &History,
+    ) -> Result<()> {
+        let keys = history.keys(workload.keyspace());
+        let is_indeterminate = |it: &Operation| {
+            !it.is_ok()
+                && it.may_have_happened()
+                && it.key.as_deref().is_some_and(|key| keys.binary_search(&key).is_ok())
+        };
+        if !needs_all_replicas(workload) || !history.operations().iter().any(is_indeterminate) {
+            return Ok(());
+        }
+        let convergence = Convergence::new(workload.keyspace());
+        for time in self.attempt_times().into_iter().skip(1) {
+            if convergence.check(&self.run.recorder.history()?).verdict != Verdict::Invalid {
+                break;
+            }
+            self.supervisor.cluster.supervising(sleep_until(time)).await?;
+            self.read_all_nodes(workload, load, reads.to_vec(), history).await?;
         }
         Ok(())
     }

@@ -53,11 +53,16 @@ def execute(request: str) -> str:
     if command == "ROLE":
         return "primary" if ADDRESS == PRIMARY else "backup"
     if command in ("SET", "CAS"):
-        with update_lock:
+        # On a slow disk, updates that nobody waits for any more would otherwise queue up without end.
+        if not update_lock.acquire(timeout=0.2):
+            return "UNAVAILABLE"
+        try:
             if command == "CAS" and data.get(arguments[0]) != int(arguments[1]):
                 return "MISMATCH"
             store({arguments[0]: int(arguments[-1])})
-        return "OK"
+            return "OK"
+        finally:
+            update_lock.release()
     return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
 
 

@@ -87,6 +87,51 @@ fn the_example_server_survives_power_losses_only_with_its_fsync() {
 
 #[test]
 #[ignore = "slow tier"]
+fn the_example_server_recovers_on_a_disk_that_is_too_slow_for_the_load() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "kill: { nodes: [n2], at: 5s, lasting: 100ms }");
+    let slow = here.read("server.py").replace("log.flush()", "log.flush(); time.sleep(0.1)");
+    here.write("server.py", &slow);
+    here.schism("run suite.yaml --seed 1", 0);
+}
+
+/// Delays the first write of a write-once key until the final reads, which are its second local read.
+const LATE_WRITE: &str = r#"
+late = []
+def serve(request: str) -> str:
+    if ADDRESS == PRIMARY and request.startswith("SET once") and not late:
+        late.append(request)
+        return "UNKNOWN"
+    if late and request.split() == ["LOCAL", late[0].split()[1]]:
+        late.append(request)
+        if len(late) == 3:
+            execute(late[0])
+    if request.startswith("DUMP") and len(late) >= 3 and STOPS_REPLICATING:
+        return "UNAVAILABLE"
+"#;
+
+#[test]
+#[ignore = "slow tier"]
+fn a_write_that_takes_effect_during_the_final_reads_gets_time_to_replicate() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "kill: { nodes: [n2], at: 0s, lasting: 100ms }");
+    let suite = here.read("suite.yaml").replace("faults: 6s", "faults: 1s");
+    here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 8s"));
+    let server = here.read("server.py");
+    for (stops, code) in [("False", 0), ("True", 1)] {
+        let patch = LATE_WRITE.replace("STOPS_REPLICATING", stops);
+        here.write("server.py", &server.replace("def serve(request: str) -> str:\n", &patch));
+        let output = here.schism("run suite.yaml --seed 1", code).out;
+        assert_eq!(output.contains("divergent replicas of once:"), code == 1, "{output}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn the_client_starts_once_for_the_workloads_and_once_for_the_final_reads() {
     require::target(&["python3"]);
     let here = Workspace::new();
