@@ -115,8 +115,8 @@ impl FinalPhase<'_, '_> {
         Ok(())
     }
 
-    /// Repeats the final reads while copies differ, for as long as replicas may lag. They were equal at
-    /// rest, but an indeterminate update can take effect at any later time.
+    /// Repeats the final reads of keys whose copies differ, for as long as replicas may lag. They were equal
+    /// at rest, but an indeterminate update can take effect at any later time.
     async fn reread_while_divergent(
         &mut self,
         workload: &dyn Workload,
@@ -135,11 +135,14 @@ impl FinalPhase<'_, '_> {
         }
         let convergence = Convergence::new(workload.keyspace());
         for time in self.attempt_times().into_iter().skip(1) {
-            if convergence.check(&self.run.recorder.history()?).verdict != Verdict::Invalid {
+            let anomalies = convergence.check(&self.run.recorder.history()?).anomalies;
+            let divergent: BTreeSet<_> = anomalies.into_iter().filter_map(|it| it.key).collect();
+            if divergent.is_empty() {
                 break;
             }
+            let reads = reads.iter().filter(|it| divergent.contains(&it.key)).cloned().collect();
             self.supervisor.cluster.supervising(sleep_until(time)).await?;
-            self.read_all_nodes(workload, load, reads.to_vec(), history).await?;
+            self.read_all_nodes(workload, load, reads, history).await?;
         }
         Ok(())
     }
