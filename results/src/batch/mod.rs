@@ -23,6 +23,7 @@ mod totals;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use itertools::Itertools as _;
 use serde::Serialize;
 
 pub use run::Run;
@@ -131,10 +132,11 @@ impl Report {
 
     /// Returns a line for each suite on what its runs have exercised together.
     fn exercised(&self) -> Vec<String> {
+        let runs =
+            self.runs.iter().filter_map(|run| Some((run.subject(), run.exercised.as_ref()?)));
+        let by_suite = runs.into_group_map();
         let line = |suite: &String| {
-            let runs =
-                self.runs.iter().filter(|run| run.exercised.is_some() && run.subject() == *suite);
-            let sum = runs.filter_map(|run| run.exercised.clone()).reduce(Exercised::merge)?;
+            let sum = by_suite.get(suite)?.iter().copied().cloned().reduce(Exercised::merge)?;
             Some(format!("Exercised by {}: {sum}", shorten(suite, NAME_CHARS)))
         };
         abridged(&self.suites.keys().filter_map(line).collect::<Vec<_>>())

@@ -93,6 +93,7 @@ fn no_report_reaches_a_mebibyte_and_each_says_what_it_leaves_out() {
         let failed = |seed| Run {
             scope: scope.clone(),
             details: long.clone(),
+            fingerprint: Some(format!("{seed:016x}")),
             ..run(&format!("{name}{seed}"), seed, Status::Invalid, &long[..long.len() / 10])
         };
         let valid = (0..4_000).map(|seed| run(&format!("valid-{seed}"), seed, Status::Valid, ""));
