@@ -107,7 +107,10 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mist
 
 /// Checks a valid suite whose faults or phases have changed.
 pub(crate) fn validate_faults(suite: &Suite) -> Result<(), Mistake> {
-    cluster(suite)?;
+    // Only a target of another crate may refuse faults here. The templates of the others take long to check.
+    if suite.cluster.database().protocol().is_none() {
+        cluster(suite)?;
+    }
     phases(suite)?;
     scale(suite)?;
     faults(suite)
