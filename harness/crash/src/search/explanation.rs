@@ -8,6 +8,7 @@ use results::printable::one_line;
 use sandbox::disk::recording::{CrashPoint, CrashState, FileSystems, Loss, LossKind, Recording};
 
 use super::run::Run;
+use crate::Steps;
 use crate::report::{Cause, Fate, LostData, TraceLine};
 
 /// How many losses are listed.
@@ -35,7 +36,9 @@ impl Crash<'_> {
                 .then(|| "a kill, so its unsynced changes stayed in the page cache".to_owned());
             let losses =
                 it.losses.iter().take(LOSSES_MAX).map(|loss| loss.describe(it.point.recording));
-            [it.moment()].into_iter().chain(losses).chain(kill).join("; ")
+            let no_check = (self.run.steps == Steps::Write)
+                .then(|| "then `write` ran without a check".to_owned());
+            [it.moment()].into_iter().chain(losses).chain(kill).chain(no_check).join("; ")
         });
         let own = self.point.file_systems(self.losses)?;
         let earlier = first.map_or(Ok(own), |it| it.point.file_systems(it.losses))?;

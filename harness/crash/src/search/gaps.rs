@@ -3,10 +3,12 @@
 //! A crash that loses one write and keeps a later one leaves stale data behind the gap. A recovery must
 //! remove that durably before new data fills the gap, or the next crash brings it back.
 
+use std::collections::HashMap;
+
 use anyhow::Result;
 use itertools::Itertools as _;
 use sandbox::disk::FilePattern;
-use sandbox::disk::recording::{LossKind, Operation};
+use sandbox::disk::recording::{CrashPoint, Loss, Operation};
 
 use super::explanation::Crash;
 use super::point_checker::{Origin, PointChecker};
@@ -17,8 +19,9 @@ use super::trial::check_files;
 use crate::worker::Worker;
 use crate::{Recorded, Steps};
 
-/// How many syncs of the write are crashed. A program may sync when it opens, before it writes.
+/// How many syncs of each kind of file are crashed. A program may sync when it opens, before it writes.
 const SYNCS_MAX: usize = 2;
+const PAGE_BYTES: u64 = 4096;
 
 impl Recoveries<'_, '_> {
     /// If the `first` crash has left a gap, loses each repair under the next write. `recovered` is the
@@ -30,34 +33,41 @@ impl Recoveries<'_, '_> {
         recovered: &Run,
         depth: usize,
     ) -> Result<()> {
+        let kind = format!("gap {}", ends_page(first.point, first.losses));
         if !self.is_thorough(depth)
             || first.survivor().is_none()
-            || !self.take_turn(first.point, "gap", SIMILAR_LOSSES.saturating_mul(depth))
+            || !self.take_turn(first.point, &kind, SIMILAR_LOSSES.saturating_mul(depth))
         {
             return Ok(());
         }
         self.lose_repairs(worker, first, recovered, depth, &|_| true)?;
 
-        // A write command recovers a second time, and a sync at its start makes the check's repairs durable.
-        // So it also runs without the check. It may rely on the check, so only repairs that it repeats count.
         let Recorded { first: start, ready, last, .. } = recovered.facts;
-        let of_check = &recovered.recording.operations[start..ready];
-        let repairs =
-            of_check.iter().filter(|it| !it.is_sync() && it.shape().is_some()).collect_vec();
-        let has_write_command = self.trial.subject.commands().is_some() && ready < last;
-        if repairs.is_empty() || !has_write_command {
+        if self.trial.subject.commands().is_none() || ready == last {
             return Ok(());
         }
-        let is_repair = |operation: &Operation| {
-            repairs
-                .iter()
-                .any(|it| it.shape() == operation.shape() && it.written() == operation.written())
-        };
+
+        // A write command recovers a second time, and a sync at its start hides what the check left unsynced.
+        // So it also runs without the check. It may rely on the check, so only repairs that it repeats count.
+        let mut after_check = first.point.continue_in(&recovered.recording)?;
+        after_check.advance_to(ready)?;
+        let unsynced = after_check.unsynced().into_iter().filter(|it| *it >= start);
+        let repairs = unsynced.map(|it| &recovered.recording.operations[it]).collect_vec();
+        if repairs.is_empty() {
+            return Ok(());
+        }
         let unchecked = self.record(worker, first, false, Steps::Write)?;
+        let of_write = &unchecked.recording.operations[start..];
+        let is_repeated =
+            |repair: &&Operation| of_write.iter().any(|it| is_same_change(it, repair));
+        let is_repair = |operation: &Operation| {
+            repairs.iter().any(|it| is_same_change(it, operation))
+                && repairs.iter().filter(|it| it.path() == operation.path()).all(is_repeated)
+        };
         self.lose_repairs(worker, first, &unchecked, depth, &is_repair)
     }
 
-    /// Loses each unsynced repair at the first syncs of the write in `run`.
+    /// Loses or tears each unsynced repair at the first syncs of the write in `run`.
     fn lose_repairs(
         &self,
         worker: &mut Worker<'_>,
@@ -72,17 +82,21 @@ impl Recoveries<'_, '_> {
             Schedule::new(&run.recording, start..=last, &FilePattern::default(), self.trial.seed)?;
         let points = schedule.points.iter().map(|it| it.index);
         let mut second = first.point.continue_in(&run.recording)?;
-        for index in points.filter(|it| *it >= ready && operations[*it].is_sync()).take(SYNCS_MAX) {
+        let mut crashed_syncs = HashMap::<_, usize>::new();
+        for index in points.filter(|it| *it >= ready && operations[*it].is_sync()) {
+            let count = crashed_syncs.entry(operations[index].shape()).or_default();
+            if *count == SYNCS_MAX {
+                continue;
+            }
             second.advance_to(index)?;
             let mut sets = self.trial.loss_sets(&second, &schedule.classes, depth).collect_vec();
             sets.retain(|losses| {
-                matches!(&losses[..], [loss] if loss.kind == LossKind::Whole
-                    && loss.operation >= start
-                    && is_repair(&operations[loss.operation]))
+                matches!(&losses[..], [loss] if loss.operation >= start && is_repair(&operations[loss.operation]))
             });
             if sets.is_empty() {
                 continue;
             }
+            *count += 1;
             if run.steps == Steps::Write {
                 // A failure without any loss shows only that the write needs the check.
                 let check = run.check_at(index, Steps::All, self.trial.quick_timeout);
@@ -97,4 +111,15 @@ impl Recoveries<'_, '_> {
         }
         Ok(())
     }
+}
+
+/// Whether the first of `losses` is a write from within a page to its end. A truncation at that gap zeroes
+/// nothing else, so the stale pages behind it are whole until the new length is durable.
+pub(super) fn ends_page(point: &CrashPoint<'_>, losses: &[Loss]) -> bool {
+    let range = losses.first().and_then(|it| point.recording.operations[it.operation].written());
+    range.is_some_and(|it| it.start % PAGE_BYTES != 0 && it.end % PAGE_BYTES == 0)
+}
+
+fn is_same_change(one: &Operation, other: &Operation) -> bool {
+    one.shape() == other.shape() && one.written() == other.written()
 }

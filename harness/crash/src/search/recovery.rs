@@ -12,6 +12,7 @@ use sandbox::disk::recording::{CrashPoint, Loss, Operation, Recording};
 
 use super::causes::Seen;
 use super::explanation::Crash;
+use super::gaps::ends_page;
 use super::point_checker::{Origin, PointChecker};
 use super::run::Run;
 use super::schedule::Schedule;
@@ -94,7 +95,9 @@ impl Recoveries<'_, '_> {
         depth: usize,
     ) -> Result<Vec<Vec<Loss>>> {
         let mut chosen = Vec::new();
-        for losses in self.trial.loss_sets(point, classes, depth) {
+        let mut singles = point.unsynced().into_iter().map(|it| vec![Loss::whole(it)]);
+        let page_end = singles.find(|it| depth > 1 && ends_page(point, it));
+        for losses in self.trial.loss_sets(point, classes, depth).chain(page_end) {
             let key = self.run.key(&point.apply(&losses)?.snapshot, point.index);
             let seen = lock(&self.trial.seen).get(&key).copied();
             // Recording costs more than a check, and similar losses need similar repairs.
@@ -108,7 +111,7 @@ impl Recoveries<'_, '_> {
                     losses.is_empty()
                         || self.take_turn(
                             point,
-                            &format!("{kinds:?}"),
+                            &format!("{kinds:?} {}", ends_page(point, &losses)),
                             SIMILAR_LOSSES.saturating_mul(depth),
                         )
                 }

@@ -34,7 +34,7 @@ static void put(char n) {
 
 static char get(int file, int page) {
     char value = 0;
-    assert(pread(file, &value, 1, page * PAGE) >= 0);
+    assert(pread(file, &value, 1, page * (has("truncate") ? PAGE / 4 : PAGE)) >= 0);
     return value;
 }
 
@@ -115,27 +115,39 @@ static void split_write(void) {
 }
 
 // Each record fills the next page with its epoch, which must not fall. A recovery clears what follows a gap.
-// Broken: does not sync that before the gap is filled. With `synced`, each start syncs first, and clears
-// even empty pages. With `readonly`, only writers recover. With `separate`, only the check does.
+// Broken: does not sync that before the gap is filled. Words in the name select variants:
+//   synced    each start syncs first, and clears even empty pages
+//   readonly  only writers recover
+//   separate  only the check recovers, and writers clear the page after their record
+//   truncate  four records share a page, and the recovery shortens the file
+//   logged    the recovery then syncs another file several times
 static int clear_tail(const char *step) {
     static char records[PAGE];
     int end = 0;
+    int size = has("truncate") ? PAGE / 4 : PAGE;
+    int batch = has("truncate") ? 5 : 2;
     int is_check = !strcmp(step, "check");
     int recovers = !has(is_check ? "readonly" : "separate");
     assert(!has("synced") || !fdatasync(db));
     for (; get(db, end); end++) assert(!end || get(db, end) >= get(db, end - 1));
-    for (int page = end; recovers && page < 8; page++)
-        if (get(db, page) || has("synced")) assert(pwrite(db, records, PAGE, page * PAGE) == PAGE);
+    for (int page = end; recovers && page < 4 * batch; page++)
+        if (get(db, page) || has("synced"))
+            assert(has("truncate") ? !ftruncate(db, end * size) : pwrite(db, records, PAGE, page * PAGE) == PAGE);
     assert(!recovers || !correct || !fdatasync(db));
+    for (int count = 0; has("logged") && count < 3; count++) {
+        int log = open("log", O_RDWR);
+        assert(pwrite(log, "x", 1, 0) == 1 && !fdatasync(log));
+    }
     if (is_check) {
         for (int n; scanf("%d", &n) == 1;) assert(end >= n);
         return 0;
     }
     int is_first = !strcmp(step, "workload");
+    assert(!has("separate") || is_first || pwrite(db, records, PAGE, (end + 1) * PAGE) == PAGE);
     memset(records, is_first ? 1 : 2, PAGE);
-    for (int count = is_first ? 4 : 1; count > 0; count--) {
-        assert(pwrite(db, records, PAGE, end++ * PAGE) == PAGE);
-        if (count % 2) assert(!fdatasync(db) && printf("%d\n", end));
+    for (int count = is_first ? 2 * batch : 1; count > 0; count--) {
+        assert(pwrite(db, records, size, end++ * size) == size);
+        if (count % batch == 1) assert(!fdatasync(db) && printf("%d\n", end));
     }
     return 0;
 }

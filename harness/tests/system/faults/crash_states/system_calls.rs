@@ -64,8 +64,14 @@ fn a_mapped_store_stays_unsynced_across_a_kill() {
 #[test]
 #[ignore = "slow tier"]
 fn a_recovery_must_clear_stale_records_durably() {
-    let engines = ["clear-tail", "synced-clear-tail", "readonly-clear-tail", "separate-clear-tail"];
-    find(&engines, "lost `write db`");
+    find(&["clear-tail", "synced-clear-tail", "logged-clear-tail"], "lost `write db`");
+    find(&["truncate-clear-tail"], "torn `resize db`");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn either_the_check_or_the_write_may_clear_stale_records() {
+    find(&["readonly-clear-tail", "separate-clear-tail"], "lost `write db`");
 }
 
 #[test]
