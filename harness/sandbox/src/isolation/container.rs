@@ -17,6 +17,7 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -31,7 +32,7 @@ use nix::unistd::pipe2;
 
 use super::identity::Identity;
 use super::namespaces::OWN_PROCESS;
-use super::new_root::{Entry, NewRoot, protect_sysctls};
+use super::new_root::{Entry, NewRoot, bind, protect_sysctls};
 use super::users::private_owners::PrivateOwners;
 use super::{assert_single_threaded, exec, private_tmp, users, warden};
 
@@ -94,8 +95,7 @@ pub fn run(home: &Path, has_own_network: bool, words: &[OsString]) -> Result<()>
         .context("failed to make namespaces for the server")?;
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)
         .context("failed to make the server's mounts private")?;
-    // Shared memory ends with the server. Where this is refused, it stays on the machine.
-    let _ = mount(Some("tmpfs"), "/dev/shm", Some("tmpfs"), MsFlags::empty(), None::<&str>);
+    mount_shared_memory(home).context("failed to give the server its own /dev/shm")?;
     if let Some(image) = &image {
         image.enter().context("failed to enter the image")?;
     } else if std::env::var_os(private_tmp::VARIABLE).is_some() {
@@ -169,6 +169,21 @@ fn warn_if_root(change_of_user: Result<()>) {
     if let Err(error) = change_of_user {
         let _ = writeln!(io::stderr(), "schism: the server runs as root: {error:#}");
     }
+}
+
+/// Mounts a `/dev/shm` that ends with the server, and keeps `home` visible if it is below that.
+/// Where the mount is refused, shared memory stays on the machine.
+fn mount_shared_memory(home: &Path) -> io::Result<()> {
+    const SHARED_MEMORY: &str = "/dev/shm";
+    let hidden = home.canonicalize().ok().filter(|it| it.starts_with(SHARED_MEMORY));
+    let directory = hidden.as_ref().map(File::open).transpose()?;
+    if mount(Some("tmpfs"), SHARED_MEMORY, Some("tmpfs"), MsFlags::empty(), None::<&str>).is_ok()
+        && let Some((home, directory)) = hidden.zip(directory)
+    {
+        fs::create_dir_all(&home)?;
+        bind(Path::new(&format!("/proc/self/fd/{}", directory.as_raw_fd())), &home)?;
+    }
+    Ok(())
 }
 
 /// Gives the user a line in `/etc/passwd`, as the server sees that file.
