@@ -31,6 +31,8 @@ use crate::run::worker::SharedGenerator;
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const KEYS: usize = 8;
+/// How often the nodes are asked after the deadline, if they have served clients since the faults.
+const EXTRA_ROUNDS: usize = 8;
 
 /// The probes of one workload.
 struct Probes<'a, 'r> {
@@ -222,7 +224,11 @@ impl Probes<'_, '_> {
             Request::Repeat(read) => (&OperationKind::Read, format!("read of {}", read.key)),
             Request::Draw(kind) | Request::Function(kind) => (kind, kind.to_string()),
         };
-        let refusal = match self.retry(&self.nodes.clone(), request).await? {
+        let mut outcome = self.retry(&self.nodes.clone(), request).await?;
+        if matches!(outcome, Outcome::Refused(Refusal { error: Some(_), .. })) {
+            outcome = self.retry_intermittent(request).await?.unwrap_or(outcome);
+        }
+        let refusal = match outcome {
             Outcome::NothingToSend => return Ok(true),
             Outcome::Refused(refusal) => refusal,
             Outcome::ServedBy(node) => {
@@ -275,6 +281,25 @@ impl Probes<'_, '_> {
             }
             last = Some(refusal);
         }
+    }
+
+    /// Gives a cluster that has served `request` since the faults a few more rounds, and returns a success.
+    /// Other steps may have left time for only one, which says little about a server that is slow at times.
+    async fn retry_intermittent(&mut self, request: Request<'_>) -> Result<Option<Outcome>> {
+        if is_test_command(request.kind())
+            || !self.past.was_served_after_faults(request.kind())
+            || self.supervisor.nemesis.has_seen_crash()
+        {
+            return Ok(None);
+        }
+        for _ in 0..EXTRA_ROUNDS {
+            if let served @ Outcome::ServedBy(_) =
+                self.try_each(&self.nodes.clone(), request).await?
+            {
+                return Ok(Some(served));
+            }
+        }
+        Ok(None)
     }
 
     /// Sends `request` to one node after the other, until one serves it.

@@ -10,6 +10,7 @@ refuses to overwrite a register. With `hides`, the first dequeue finds the queue
 `drops-writes`, it acknowledges writes after a restart and ignores them. With `no-local-reads`, it
 does not support `read_replica`. With `corrupts`, the first write after a `read_replica` gets junk.
 With `starves`, it has after a restart so many busy processes on one CPU that each mostly waits.
+With `stumbles`, it refuses the first eight writes after a `read_replica`.
 """
 
 import json
@@ -44,6 +45,7 @@ if "starves" in habits and life == "later":
 values = dict(json.loads(line) for line in lines)
 mutex, first_request = threading.Lock(), []
 seen: set[str] = set()
+stumbles = iter(range(1, 9))
 
 
 def is_refused(operation):
@@ -61,6 +63,8 @@ def serve(request):
     if "corrupts" in habits and operation == "write" and "read_replica" in seen:
         habits.remove("corrupts")
         return {"type": "error", "corrupt": True, "text": "#junk"}
+    if "stumbles" in habits and operation == "write" and "read_replica" in seen and next(stumbles, None):
+        return {"type": "error", "code": 13, "text": "SLOW"}
     if is_refused(operation) or ("writes-once" in habits and operation == "write" and key in values):
         return {"type": "error", "code": 13 if "vague" in habits else 11, "text": "OUTAGE", "reconnect": "redirects" in habits}
     result = old = values.get(key)

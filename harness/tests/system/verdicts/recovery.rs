@@ -58,6 +58,17 @@ fn a_node_that_served_beside_another_must_recover() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_few_failed_probes_of_a_cluster_that_has_served_are_no_outage() {
+    let mut suite = suite("register", &["stumbles"]);
+    suite["faults"] = json!([{"pause": {"at": "0s", "lasting": "100ms"}}]);
+    suite["phases"]["recovery"] = json!("4s");
+    suite["timeouts"] = json!({"recovery": "100ms"});
+    suite["must-recover"] = json!(true);
+    run(&suite, 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn an_outage_of_a_starved_node_is_no_violation() {
     let mut suite = suite("register", &["later:write:inf", "starves"]);
     suite["timeouts"] = json!({"recovery": "3s"});
