@@ -124,20 +124,20 @@ impl FinalPhase<'_, '_> {
         reads: &[Invocation],
         history: &History,
     ) -> Result<()> {
-        let keys = history.keys(workload.keyspace());
-        let is_indeterminate = |it: &Operation| {
-            !it.is_ok()
-                && it.may_have_happened()
-                && it.key.as_deref().is_some_and(|key| keys.binary_search(&key).is_ok())
-        };
-        if !needs_all_replicas(workload) || !history.operations().iter().any(is_indeterminate) {
+        let indeterminate = history
+            .operations()
+            .iter()
+            .filter(|it| !it.is_ok() && it.may_have_happened() && it.f != Function::Read);
+        let unsettled: BTreeSet<_> = indeterminate.filter_map(|it| it.key.as_ref()).collect();
+        if !needs_all_replicas(workload) || !reads.iter().any(|it| unsettled.contains(&it.key)) {
             return Ok(());
         }
         let convergence = Convergence::new(workload.keyspace());
         for time in self.attempt_times().into_iter().skip(1) {
             let anomalies = convergence.check(&self.run.recorder.history()?).anomalies;
             let divergent: BTreeSet<_> = anomalies.into_iter().filter_map(|it| it.key).collect();
-            if divergent.is_empty() {
+            // No late update explains another key, which might agree by chance at the next attempt.
+            if divergent.is_empty() || !divergent.iter().all(|it| unsettled.contains(it)) {
                 break;
             }
             let reads = reads.iter().filter(|it| divergent.contains(&it.key)).cloned().collect();

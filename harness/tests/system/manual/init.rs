@@ -97,9 +97,22 @@ fn the_example_server_recovers_on_a_disk_that_is_too_slow_for_the_load() {
     here.schism("run suite.yaml --seed 1", 0);
 }
 
+#[test]
+#[ignore = "slow tier"]
+fn runs_may_be_kept_in_shared_memory_although_each_server_has_its_own() {
+    require::target(&["python3"]);
+    require::fuse();
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "power-loss: { at-once: all, at: 1s, lasting: 100ms }");
+    let runs = tempfile::tempdir_in("/dev/shm").unwrap();
+    expect(here.command("run suite.yaml --seed 1 --runs").arg(runs.path()), 0);
+}
+
 /// Delays the first write of a write-once key until the final reads, which are its second local read.
+/// As a defect, replication then stops, or each key is missing from one final read.
 const LATE_WRITE: &str = r#"
-late = []
+late, local_reads = [], []
 def serve(request: str) -> str:
     if ADDRESS == PRIMARY and request.startswith("SET once") and not late:
         late.append(request)
@@ -108,8 +121,12 @@ def serve(request: str) -> str:
         late.append(request)
         if len(late) == 3:
             execute(late[0])
-    if request.startswith("DUMP") and len(late) >= 3 and STOPS_REPLICATING:
+    if DEFECT == "stops" and request.startswith("DUMP") and len(late) >= 3:
         return "UNAVAILABLE"
+    if DEFECT == "flaps" and ADDRESS == PRIMARY and request.startswith("LOCAL once"):
+        local_reads.append(request)
+        if local_reads.count(request) == 2:
+            return "null"
 "#;
 
 #[test]
@@ -122,8 +139,8 @@ fn a_write_that_takes_effect_during_the_final_reads_gets_time_to_replicate() {
     let suite = here.read("suite.yaml").replace("faults: 6s", "faults: 1s");
     here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 8s"));
     let server = here.read("server.py");
-    for (stops, code) in [("False", 0), ("True", 1)] {
-        let patch = LATE_WRITE.replace("STOPS_REPLICATING", stops);
+    for (defect, code) in [("None", 0), ("'stops'", 1), ("'flaps'", 1)] {
+        let patch = LATE_WRITE.replace("DEFECT", defect);
         here.write("server.py", &server.replace("def serve(request: str) -> str:\n", &patch));
         let output = here.schism("run suite.yaml --seed 1", code).out;
         assert_eq!(output.contains("divergent replicas of once:"), code == 1, "{output}");
