@@ -124,7 +124,8 @@ pub struct Suite {
     #[serde(default, skip_serializing_if = "Timeouts::is_default")]
     pub timeouts: Timeouts,
     /// Whether it is a violation if the cluster does not converge within the phase `quiesce`, or
-    /// does not serve reads and updates within `timeouts.recovery`. Otherwise such a run is unknown.
+    /// does not serve reads and updates within `timeouts.recovery`. Otherwise such a run is unknown,
+    /// unless the final reads show a violation, such as replicas that still differ.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_recover: bool,
     /// The run is invalid if a connected majority has no leader, or two, for longer than this.
