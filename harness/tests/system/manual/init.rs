@@ -92,6 +92,9 @@ fn the_example_server_recovers_on_a_disk_that_is_too_slow_for_the_load() {
     let here = Workspace::new();
     here.schism("init", 0);
     shorten_suite(&here, "kill: { nodes: [n2], at: 5s, lasting: 100ms }");
+    // Few updates succeed, so a compare-and-set might never.
+    let suite = here.read("suite.yaml");
+    here.write("suite.yaml", &suite.lines().filter(|it| !it.contains("cas-register")).join("\n"));
     let slow = here.read("server.py").replace("log.flush()", "log.flush(); time.sleep(0.1)");
     here.write("server.py", &slow);
     here.schism("run suite.yaml --seed 1", 0);
