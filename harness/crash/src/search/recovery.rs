@@ -169,7 +169,7 @@ impl Recoveries<'_, '_> {
     }
 
     /// Checks the systematic states of `run`, unless enough similar recoveries or points were checked. Every
-    /// run loses its unsynced changes after the recovery, at the next acknowledgement and at its end.
+    /// run loses its unsynced changes after the recovery, at the next sync and acknowledgement, and at its end.
     fn crash_again(
         &self,
         worker: &mut Worker<'_>,
@@ -191,6 +191,10 @@ impl Recoveries<'_, '_> {
             operations[start..end].iter().filter_map(Operation::shape).collect();
         let has_turn = |kind: String| self.take_turn(first.point, &kind, depth.saturating_add(1));
         let is_rare = has_turn(format!("{shapes:?}"));
+        // Until this sync, the write can reach the disk without what a killed process has left unsynced.
+        let next_sync = points()
+            .find(|it| *it >= ready && operations[*it].is_sync())
+            .filter(|_| self.is_thorough(depth));
         let mut second = first.point.continue_in(&run.recording)?;
         for point in &schedule.points {
             second.advance_to(point.index)?;
@@ -213,7 +217,7 @@ impl Recoveries<'_, '_> {
             let follows_write =
                 point.index == last && recovered != last || Some(point.index) == acknowledged;
             if self.trial.search.options.fault != Fault::Kill
-                && (follows_write || point.index == recovered)
+                && (follows_write || point.index == recovered || Some(point.index) == next_sync)
             {
                 sets.extend(bulk_losses(&second, if follows_write { last } else { start }));
             }
