@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fuser::{FileAttr, FileHandle, FileType, INodeNo, Request};
+use nix::errno::Errno;
 use vfs::VfsFile;
 
 use super::call::Call;
@@ -55,7 +56,7 @@ impl Service {
         on: &[(INodeNo, Option<&OsStr>)],
     ) -> io::Result<()> {
         if self.tree.records_only_contents() {
-            return Ok(());
+            return on.iter().try_for_each(|(id, _)| self.tree.forget_changes(id.0));
         }
         self.calls.attribute(thread);
         let paths = on.iter().map(|(id, name)| self.tree.path(id.0, *name)).collect();
@@ -70,7 +71,8 @@ impl Service {
         sync: &dyn Fn(SyncScope) -> io::Result<()>,
     ) -> io::Result<()> {
         if self.tree.records_only_contents() {
-            return self.tree.forget_changes(id.0);
+            // The kernel reports success, and sends no further syncs.
+            return Err(Errno::ENOSYS.into());
         }
         self.admit(thread, Fsync, &[(id, None)])?;
         self.calls.complete_sync(thread, id.0, is_data_only, sync)

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use fuser::{
-    BsdFileFlags, Errno, FileHandle, FileType, Filesystem, FopenFlags, INodeNo, InitFlags,
-    KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, INodeNo,
+    InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
     ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr,
     Request, TimeOrNow, WriteFlags,
 };
@@ -45,7 +45,15 @@ impl Filesystem for Service {
     }
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        entry(reply, self.tree.look_up(parent.0, name));
+        let found = self.tree.look_up(parent.0, name);
+        let is_absent = found.as_ref().is_err_and(|it| it.kind() == io::ErrorKind::NotFound);
+        // Inode 0 lets the kernel cache the absence. On other disks, a power loss can bring the name back.
+        if is_absent && self.tree.records_only_contents() {
+            let absent =
+                self.tree.attributes(parent.0).map(|it| FileAttr { ino: INodeNo(0), ..it });
+            return entry(reply, absent);
+        }
+        entry(reply, found);
     }
 
     fn getattr(&self, _: &Request, id: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
@@ -238,7 +246,8 @@ impl Filesystem for Service {
     }
 
     fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
-        reply.ok();
+        // The kernel still writes the file back at each close, but no longer waits for this reply.
+        reply.error(Errno::ENOSYS);
     }
 
     fn release(
