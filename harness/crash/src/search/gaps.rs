@@ -21,7 +21,6 @@ use crate::{Recorded, Steps};
 
 /// How many syncs of each kind of file are crashed. A program may sync when it opens, before it writes.
 const SYNCS_MAX: usize = 2;
-const PAGE_BYTES: u64 = 4096;
 
 impl Recoveries<'_, '_> {
     /// If the `first` crash has left a gap, loses each repair under the next write. `recovered` is the
@@ -116,8 +115,7 @@ impl Recoveries<'_, '_> {
 /// Whether the first of `losses` is a write from within a page to its end. A truncation at that gap zeroes
 /// nothing else, so the stale pages behind it are whole until the new length is durable.
 pub(super) fn ends_page(point: &CrashPoint<'_>, losses: &[Loss]) -> bool {
-    let range = losses.first().and_then(|it| point.recording.operations[it.operation].written());
-    range.is_some_and(|it| it.start % PAGE_BYTES != 0 && it.end % PAGE_BYTES == 0)
+    losses.first().is_some_and(|it| point.recording.operations[it.operation].completes_page())
 }
 
 fn is_same_change(one: &Operation, other: &Operation) -> bool {

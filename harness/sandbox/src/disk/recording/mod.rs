@@ -50,7 +50,7 @@ pub use self::stacks::{CallStack, Frame, StackRequest};
 pub use self::working_copy::WorkingCopy;
 use super::FilePattern;
 use super::mounted::{Call, Change, Counter, Id};
-use super::survival::SECTOR_BYTES;
+use super::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 const OPERATIONS: &str = "operations";
 const BYTES: &str = "bytes";
@@ -139,6 +139,11 @@ impl Operation {
     /// Returns the bytes of the file that it wrote, if it is a write.
     pub fn written(&self) -> Option<Range<u64>> {
         if let Effect::Write { range, .. } = &self.effect { Some(range.clone()) } else { None }
+    }
+
+    /// Whether it is a write from within a page to the end of a page.
+    pub fn completes_page(&self) -> bool {
+        self.written().is_some_and(|it| it.start % PAGE_BYTES != 0 && it.end % PAGE_BYTES == 0)
     }
 
     /// Whether it creates, renames or removes a name.
