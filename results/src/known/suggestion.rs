@@ -16,6 +16,8 @@ use crate::printable::is_unprintable;
 pub const SUGGESTION_HEADING: &str =
     "To tolerate a known bug, add its entry and a reason to the test's file:\nknown-failures:\n";
 const REASON: &str = "    reason: ''\n";
+const STALE_READ_WARNING: &str =
+    "    # A lost write can look like a stale read. A `set` workload tells them apart.\n";
 /// Bounds the entries of a suggestion, and the items of each key.
 const LIST_MAX: usize = 12;
 
@@ -33,8 +35,10 @@ pub fn suggest(findings: &[Finding]) -> Option<String> {
     let unknown = findings.iter().filter_map(undecided_part).map(|it| it.checker);
     let unknown = field("allow-unknown", unknown);
     let entries = groups.into_iter().take(LIST_MAX).map(|((keyspace, message), names)| {
+        let warning = if names.contains("stale read") { STALE_READ_WARNING } else { "" };
         entry(&[
             field("anomaly", names),
+            warning.to_owned(),
             field("keyspace", keyspace),
             field("message", message),
             unknown.clone(),

@@ -23,6 +23,21 @@ fn what_a_kill_leaves_unsynced_can_be_lost_after_the_restart() {
 
 #[test]
 #[ignore = "slow tier"]
+fn the_first_write_after_a_kill_can_overtake_what_the_kill_left_unsynced() {
+    let test = json!({
+        "setup": "echo 0 > epoch; : > log",
+        "workload": "for n in 1 2 3 4; do
+            echo $n >> log2; sync log2; echo $n 1<> epoch; sync epoch; echo $n >> log; sync log; echo $n; done",
+        "write": "sync ./epoch; cat epoch >> log; sync log; sync epoch",
+        "check": format!("for n in $(cat log); do [ $n -le $(cat epoch) ]; done; {HAS_ALL}"),
+    });
+    // At a greater depth, the random sample would find it too.
+    let report = find(&test, "--depth 2", "sync ./epoch;", "");
+    assert_has(&cause(&report, "lost `write epoch`")["first_crash"].to_string(), "a kill");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn an_fsync_after_a_kill_commits_the_earlier_rename_of_its_file() {
     let test = json!({
         "setup": ": > log",
