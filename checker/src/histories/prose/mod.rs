@@ -167,7 +167,7 @@ fn span(operation: &Operation) -> String {
     match operation.outcome {
         Outcome::Ok(_) => span,
         Outcome::Fail => format!("{span}, failed"),
-        Outcome::Info => format!("from {}, never answered", began(operation)),
+        Outcome::Info => format!("from {}, result unknown", began(operation)),
     }
 }
 
