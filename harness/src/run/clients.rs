@@ -152,6 +152,7 @@ impl Clients {
         limit: Duration,
     ) -> Result<bool, String> {
         let mut has_compared = false;
+        let start = Instant::now();
         for workload in self.workloads.iter().filter(|_| self.nodes.len() > 1) {
             let connector = self.final_connector(&**workload);
             let clients = self.nodes.values().map(|&node| connector.connect(node, self.timeout));
@@ -160,10 +161,12 @@ impl Clients {
             for read in reads_of(&**workload, history) {
                 let mut copies = read_copies(&mut clients, &read).await;
                 while !copies.iter().all_equal() {
-                    if Instant::now() > deadline {
-                        if self.lacks_local_reads(&**workload) {
+                    // Ordinary reads may differ for good, so all such workloads share one wait.
+                    if self.lacks_local_reads(&**workload) {
+                        if start.elapsed() > limit {
                             break;
                         }
+                    } else if Instant::now() > deadline {
                         return Err(format!("the copies of {} differ", read.key));
                     }
                     sleep(GLANCE).await;

@@ -140,6 +140,11 @@ impl FinalPhase<'_, '_> {
             if divergent.is_empty() || !divergent.iter().all(|it| unsettled.contains(it)) {
                 break;
             }
+            self.run.progress.note(&format!(
+                "the final reads of {} differ between nodes; repeating them in {:.0?}",
+                workload.keyspace(),
+                time.saturating_duration_since(Instant::now())
+            ));
             let reads = reads.iter().filter(|it| divergent.contains(&it.key)).cloned().collect();
             self.supervisor.cluster.supervising(sleep_until(time)).await?;
             self.read_all_nodes(workload, load, reads, history).await?;

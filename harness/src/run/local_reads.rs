@@ -33,7 +33,9 @@ impl LocalReads {
 
 /// Returns the note that the client of `keyspace` has no replica reads.
 pub(super) fn unsupported(keyspace: &str) -> Limits {
-    let gap = format!("{keyspace}: convergence, because the client has no local reads");
+    let gap = format!(
+        "{keyspace}: convergence, because the client has no local reads; each `read-replica` was an ordinary read"
+    );
     Limits {
         no_local_reads: Some(keyspace.to_owned()),
         not_checked: vec![gap],
