@@ -202,7 +202,10 @@ impl Level {
     /// If `name` is a model of Elle that is not checked, returns a message that names the nearest level.
     pub fn suggest_nearest(name: &str) -> Option<String> {
         let (level, relation, _) = NEAREST.iter().find(|(.., models)| models.contains(&name))?;
-        Some(format!("{name} is not checked; the nearest level is {level}, which is {relation}"))
+        let hint = if *level == "causal" { ". For registers, use `sessions`" } else { "" };
+        Some(format!(
+            "{name} is not checked; the nearest level is {level}, which is {relation}{hint}"
+        ))
     }
 }
 

@@ -237,6 +237,13 @@ fn a_session_that_misses_its_own_write_breaks_read_your_writes() {
 }
 
 #[test]
+fn the_summary_of_a_violation_names_no_guarantee_that_held() {
+    let deeds = [deed(0, 0, Write(1)), deed(0, 0, Read(0))];
+    let summary = judge(&deeds, &Promise::ALL, false).summary;
+    assert!(summary.contains("read your writes") && !summary.contains("monotonic"), "{summary}");
+}
+
+#[test]
 fn two_authors_who_each_find_the_other_lost_read_your_writes() {
     let deeds =
         [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(0, 0, Read(2)), deed(1, 0, Read(1))];

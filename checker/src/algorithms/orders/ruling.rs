@@ -44,7 +44,7 @@ impl Ruling {
         self.notes.push(what);
     }
 
-    fn verdict(&self) -> Verdict {
+    pub(crate) fn verdict(&self) -> Verdict {
         match (self.anomalies.is_empty(), self.open.is_empty() && self.judged > 0) {
             (false, _) => Verdict::Invalid,
             (true, true) => Verdict::Valid,

@@ -17,7 +17,7 @@ use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::ruling::Ruling;
 use crate::algorithms::orders::sessions::promises::Promise;
 use crate::algorithms::orders::sessions::versions;
-use crate::finding::{Checker, Finding};
+use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::search::Budget;
@@ -76,7 +76,12 @@ impl Checker for Sessions {
             Err(halted) => ruling.open(format!("the graph traversal gave up {halted}")),
         }
         let names: Vec<String> = self.promises.iter().map(Promise::to_string).collect();
-        let good = format!("consistent with {}", names.join(", "));
+        // The anomalies name what is violated. A list of all guarantees would accuse the others too.
+        let good = if ruling.verdict() == Verdict::Invalid {
+            "consistent with the session guarantees".to_owned()
+        } else {
+            format!("consistent with {}", names.join(", "))
+        };
         ruling.finding(self.name(), &self.keyspace, &good)
     }
 }

@@ -185,6 +185,7 @@ fn a_model_of_elle_is_accepted_or_its_nearest_level_is_named() {
     assert_eq!("PL-2+".parse(), Ok(Promise::Isolation(level("parallel-snapshot-isolation"))));
     let error = "update-atomic".parse::<Level>().unwrap_err().to_string();
     assert!(error.contains("the nearest level is read-atomic"), "{error}");
+    assert!(Level::suggest_nearest("read-your-writes").unwrap().ends_with("use `sessions`"));
     let causal = Promise::Causal.applied_to(&history(&["wx1"]));
     assert_eq!(causal.name(), "strong-session-causal");
 }
