@@ -58,7 +58,7 @@ pub(crate) struct SweepArguments {
     /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
-    /// Print the configurations as a table file, and run nothing
+    /// Print the configurations as a table file, and run nothing. Pass --fault and --lasting when you run that file
     #[arg(long, conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
     print: bool,
     #[command(flatten)]

@@ -111,12 +111,12 @@ impl Sweep {
             1 => "Runs were made one at a time, so they did not disturb each other.".to_owned(),
             jobs => format!("{jobs} runs shared the machine, which can raise their latencies."),
         });
-        let behind = self.cells.iter().filter(|cell| cell.fell_behind).count() as u64;
-        if behind > 0 {
-            let cells = quantity::counted(behind, "cell");
+        let behind = self.cells.iter().filter(|cell| cell.fell_behind);
+        let cells = behind.map(|cell| self.cell_name(cell)).join("; ");
+        if !cells.is_empty() {
             notes.push(format!(
-                "In {cells} the machine was too busy to send operations in time, which adds to \
-                 the latencies there."
+                "The machine was too busy to send operations in time, which raises latencies and \
+                 can lower availability: {cells}."
             ));
         }
         notes
