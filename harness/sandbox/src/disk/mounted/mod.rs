@@ -223,7 +223,11 @@ impl MountedDisk {
     pub fn unmount(&mut self) -> io::Result<()> {
         let Some(session) = self.session.take() else { return Ok(()) };
         self.calls.detach();
-        session.umount_and_join()?;
+        match session.umount_and_join() {
+            // The kernel reports this for a release of a closed file that the unmount overtakes.
+            Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+            result => result?,
+        }
         self.tree.give_back(&self.data)
     }
 }
