@@ -157,3 +157,14 @@ fn large_files_are_outside_the_recording_and_no_check_affects_the_next() {
     let setup = ": > log; yes | head -c 2000000 > large";
     run(json!({"setup": setup, "workload": APPEND, "check": HAS_ALL}), "--trace-limit 1", 0);
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_check_may_exit_with_many_open_files() {
+    let test = json!({
+        "setup": ": > log; truncate -s 20M db",
+        "workload": APPEND.replace("1 2", "$(seq 20)"),
+        "check": format!("{HAS_ALL}; echo used 1<> db; bash -c 'for n in $(seq 500); do exec {{file}}< db; done'"),
+    });
+    run(test, "--depth 20", 0);
+}
