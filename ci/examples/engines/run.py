@@ -114,7 +114,8 @@ def run(case: Case, schism: Path, directory: Path) -> str:
     except subprocess.CalledProcessError:
         return "NOT RUN: failed to install the engine"
     depth = os.environ.get("SCHISM_TEST_DEPTH")
-    search = ["--depth", depth] if depth and not case.causes else case.options.split()
+    # An explicit depth would lift the limit on the states of a default search.
+    search = ["--depth", depth] if depth and case.options and not case.causes else case.options.split()
     # With several jobs, the titles of causes can vary.
     options = ["--jobs", "1", "--no-call-stacks", "--runs", str(runs), *search]
     command = [str(schism), "crash-points", f"{case.test}.yaml", *options]
