@@ -110,6 +110,15 @@ phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
         command
     }
 
+    /// Returns `schism` at a path here. Under sudo, a user namespace has no access to a checkout in a private home.
+    pub(crate) fn local_schism(&self) -> String {
+        let path = self.path("local-schism");
+        if !path.exists() {
+            crate::users::install(SCHISM.as_ref(), &path);
+        }
+        path.display().to_string()
+    }
+
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = self.program(SCHISM);
         command.args(line.split_whitespace());

@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use crate::require;
-use crate::workspace::{SCHISM, Workspace, assert_has, expect, project};
+use crate::workspace::{Workspace, assert_has, expect, project};
 
 const SUITE: &str = include_str!("../../../../ci/suites/smoke.yaml");
 
@@ -352,7 +352,7 @@ fn without_namespaces(workspace: &Workspace, line: &str, code: i32) -> String {
     require::user_namespaces();
     let limited = "echo 0 > /proc/sys/user/max_net_namespaces && exec \"$0\" \"$@\"";
     let mut unshare = workspace.program("unshare");
-    unshare.args(["--user", "--map-root-user", "sh", "-c", limited, SCHISM]);
+    unshare.args(["--user", "--map-root-user", "sh", "-c", limited, &workspace.local_schism()]);
     expect(unshare.args(line.split(' ')), code).both()
 }
 

@@ -26,7 +26,15 @@ fn relays_take_over_where_namespaces_are_refused() {
     let limited = r#"echo 0 >/proc/sys/user/max_net_namespaces && exec "$0" "$@""#;
     let script = format!("exits 254 'needs network namespaces' ctl reset n1 {PARTITION}");
     let mut command = program(&workspace, "unshare");
-    command.args(["--map-root-user", "sh", "-c", limited, SCHISM, "up", "small.yaml"]);
+    command.args([
+        "--map-root-user",
+        "sh",
+        "-c",
+        limited,
+        &workspace.local_schism(),
+        "up",
+        "small.yaml",
+    ]);
     assert_has(&expect(command.args(bash(&script)), 0).err, "relays");
 }
 

@@ -55,7 +55,7 @@ fn without_fuse_init_warns_and_kills_all_nodes_instead() {
     let here = Workspace::new();
     let script = r#"mount -t tmpfs none /dev && exec "$0" init"#;
     let mut command = here.program("unshare");
-    command.args(["--map-root-user", "--mount", "sh", "-c", script, SCHISM]);
+    command.args(["--map-root-user", "--mount", "sh", "-c", script, &here.local_schism()]);
     assert_has(&expect(&mut command, 0).err, "cannot inject power loss");
     here.write("suite.yaml", &here.read("suite.yaml").replace("# leader:", "leader:"));
     let plan = here.schism("run suite.yaml --plan-only", 0).out;

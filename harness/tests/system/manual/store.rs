@@ -174,7 +174,7 @@ fn a_full_disk_is_reported_and_blocks_no_later_start() {
     require::target(&["redis-cli", "unshare"]);
     let here = Workspace::new();
     let mut script = here.program("unshare");
-    script.args(["-rm", "sh", "-c", FULL_DISK]).arg(here.command("").get_program());
+    script.args(["-rm", "sh", "-c", FULL_DISK, &here.local_schism()]);
     let output = expect(script.arg(free_ports(28_000).to_string()), 0);
     assert_has(&output.err, "failed to write disk/n1.yaml: No space left");
     assert_has(&output.out, "Connect to any node");

@@ -85,7 +85,14 @@ fn a_random_failure_is_recorded_without_namespaces_or_fuse_and_replays_exactly()
         [ ! -e /dev/fuse ] || mount --bind /dev/null /dev/fuse
         exec "$0" run random.yaml --record"#;
     let mut command = workspace.program("unshare");
-    command.args(["--map-root-user", "--mount", "sh", "-ec", restricted, crate::workspace::SCHISM]);
+    command.args([
+        "--map-root-user",
+        "--mount",
+        "sh",
+        "-ec",
+        restricted,
+        &workspace.local_schism(),
+    ]);
     let output = expect(
         command
             .env("BYPASS_KEYSPACE", "yes")

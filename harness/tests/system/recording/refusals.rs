@@ -9,7 +9,7 @@ use nix::unistd::Pid;
 use super::Background;
 use crate::leftovers::{Machine, await_nothing_left, processes_of};
 use crate::require;
-use crate::workspace::{SCHISM, Workspace, assert_has, expect};
+use crate::workspace::{Workspace, assert_has, expect};
 
 /// Has a QEMU that runs `script`, and a recording of version 1 in which each file contains `abc`.
 fn prepare(script: &str) -> Workspace {
@@ -98,7 +98,7 @@ fn the_doctor_names_the_packages_of_this_distribution() {
     ] {
         workspace.write("release", release);
         let mut doctor = workspace.program("unshare");
-        doctor.args(["--map-root-user", "--mount", "sh", "-c", script, SCHISM]);
+        doctor.args(["--map-root-user", "--mount", "sh", "-c", script, &workspace.local_schism()]);
         assert_has(&expect(&mut doctor, 0).out, advice);
     }
 }
