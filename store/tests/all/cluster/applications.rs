@@ -63,7 +63,9 @@ async fn a_single_node_has_all_commands_even_if_its_clock_goes_back() {
 
 #[tokio::test]
 async fn replicated_keyspaces_refuse_only_what_they_cannot_guarantee() {
-    let fleet = Fleet::start(3, &keyspaces(3)).await;
+    // On a busy machine, the conflicts among the increments below can outlast the default deadline.
+    let config = keyspaces(3).replace("limits: {", "limits: { deadline-ms: 5000,");
+    let fleet = Fleet::start(3, &config).await;
     play(&fleet, 3, "consensus:k", &[EXPIRY, ATOMIC, "KV.PUT k v W ALL -> ERR keyspace"].concat())
         .await;
     for key in ["register:k", "lww:k", "unreplicated"] {

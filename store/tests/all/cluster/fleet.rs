@@ -61,7 +61,7 @@ impl Fleet {
 
     /// Prepares `count` nodes without starting them.
     pub(crate) async fn prepare(count: usize, lines: &str) -> Fleet {
-        let directory = tempfile::tempdir().unwrap();
+        let directory = data_directory();
         let address = unique_loopback();
         let at = |port: usize| SocketAddr::from((address, u16::try_from(port).unwrap()));
         let (mut wires, mut configs) = (BTreeMap::new(), BTreeMap::new());
@@ -345,6 +345,17 @@ members: [{}]
         let pairs = info.lines().filter_map(|line| line.split_once(':'));
         pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
+}
+
+/// Returns a directory in memory, if there is room. All nodes of a test share one thread, so a single
+/// slow fsync would make each of them consider the others silent.
+fn data_directory() -> TempDir {
+    const MEMORY: &str = "/dev/shm";
+    const ROOM_BYTES: u64 = 1 << 30;
+    let has_room =
+        rustix::fs::statvfs(MEMORY).is_ok_and(|it| it.f_bavail * it.f_frsize >= ROOM_BYTES);
+    let in_memory = has_room.then(|| tempfile::tempdir_in(MEMORY).ok()).flatten();
+    in_memory.unwrap_or_else(|| tempfile::tempdir().unwrap())
 }
 
 /// Repeats `attempt` until it succeeds; panics with its last error after a timeout.
