@@ -112,8 +112,9 @@ phases: {{ warm-up: {lasting}, faults: 0s, recovery: 0s, quiesce: 60s }}
 
     /// Returns `schism` at a path here. Under sudo, a user namespace has no access to a checkout in a private home.
     pub(crate) fn local_schism(&self) -> String {
-        let path = self.path("local-schism");
+        let path = self.path("local/schism");
         if !path.exists() {
+            fs::create_dir(self.path("local")).unwrap();
             crate::users::install(SCHISM.as_ref(), &path);
         }
         path.display().to_string()
