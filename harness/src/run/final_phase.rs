@@ -8,12 +8,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::notes::{Followers, Phase};
-use checker::{
-    AwaitedData, Budget, Checker as _, Convergence, Function, History, Operation, Verdict,
-};
+use checker::notes::{CrashState, Followers, Phase};
+use checker::{Budget, Checker as _, Convergence, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use workloads::{Invocation, OperationKind, Workload};
 
 use super::context::RunContext;
@@ -24,7 +22,7 @@ use super::final_reads::{FinalReads, Unanswered, Unread};
 use super::recovery_timer::RecoveryTimer;
 use super::seat::Node;
 use super::supervisor::Supervisor;
-use super::{local_reads, owned};
+use super::{late_writes, local_reads, owned};
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::suite::Load;
@@ -33,6 +31,8 @@ use crate::plan::suite::Load;
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// Linux's longest retransmission timeout.
 const TCP_BACKOFF_MAX: Duration = Duration::from_mins(2);
+/// How often late writes must be read. A single read might avoid the replica that has lost them.
+const CONFIRMATIONS: usize = 3;
 
 /// Reads every key that was used from every node.
 pub(super) async fn read_final_state(
@@ -63,6 +63,7 @@ impl FinalPhase<'_, '_> {
             }
             // A replica that lags would answer a transaction with stale data, which is no violation.
             if is_at_rest {
+                self.await_late_writes(&**workload, load, &reads, &history).await?;
                 self.reread_while_divergent(&**workload, load, &reads, &history).await?;
                 self.read_transactions(&**workload, load, &history).await?;
                 self.drain(&**workload, load, &history).await?;
@@ -115,6 +116,45 @@ impl FinalPhase<'_, '_> {
         Ok(())
     }
 
+    /// Reads keys with missing writes again once those are `quiesce` old, if lag can explain them.
+    async fn await_late_writes(
+        &mut self,
+        workload: &dyn Workload,
+        load: &Load,
+        reads: &[Invocation],
+        history: &History,
+    ) -> Result<()> {
+        let clients = self.run.clients;
+        let reads_latest = clients.driver.is_direct() && !clients.lacks_local_reads(workload);
+        if reads.is_empty() || reads_latest || history.has_note::<CrashState>() {
+            return Ok(());
+        }
+        let latest = self.run.recorder.history()?;
+        let keys = late_writes::incomplete_keys(workload, &latest);
+        let final_reads = latest.operations()[history.operations().len()..].iter();
+        let final_reads =
+            final_reads.filter(|it| it.key.as_ref().is_some_and(|key| keys.contains(key)));
+        let age = late_writes::age_of_newest(workload, history, &final_reads.collect_vec());
+        let Some(wait) = age.and_then(|age| self.run.plan.suite.phases.quiesce.checked_sub(age))
+        else {
+            return Ok(());
+        };
+        self.run.progress.note(&format!(
+            "the final reads of {} lack recent writes; repeating them in {wait:.0?} (`phases.quiesce`)",
+            workload.keyspace()
+        ));
+        self.run.recorder.awaits_data(Some(workload.keyspace()))?;
+        self.supervisor.cluster.supervising(sleep(wait)).await?;
+        let reads = reads.iter().filter(|it| keys.contains(&it.key)).cloned().collect_vec();
+        for _ in 0..CONFIRMATIONS {
+            self.read_all_nodes(workload, load, reads.clone(), history).await?;
+            if !late_writes::incomplete_keys(workload, &self.run.recorder.history()?).is_empty() {
+                break;
+            }
+        }
+        self.run.recorder.awaits_data(None)
+    }
+
     /// Repeats the final reads of keys whose copies differ, for as long as replicas may lag. They were equal
     /// at rest, but an indeterminate update can take effect at any later time.
     async fn reread_while_divergent(
@@ -164,8 +204,7 @@ impl FinalPhase<'_, '_> {
         if reads.is_empty() {
             return Ok(());
         }
-        let mut checkers = workload.checkers(1, &Budget::default());
-        checkers.retain(|it| it.awaited_data() == Some(AwaitedData::Writes));
+        let checkers = late_writes::checkers(workload);
         if checkers.is_empty() || self.run.clients.driver.is_direct() {
             return self.read_all_nodes(workload, load, reads, history).await;
         }

@@ -9,8 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use checker::notes::Limits;
-use checker::{Function, History};
+use checker::{Budget, Function, History};
 use workloads::{BoxFuture, BrokenClient, Client, Completion, Connector, Invocation};
+
+use crate::plan::Plan;
 
 /// The beginning of the error with which a client declines an operation that it does not support.
 pub(super) const NOT_SUPPORTED: &str = "error 10:";
@@ -46,6 +48,22 @@ pub(super) fn unsupported(keyspace: &str) -> Limits {
 /// Returns the keyspaces whose clients have no replica reads.
 pub(super) fn unsupported_keyspaces(history: &History) -> Vec<String> {
     history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect()
+}
+
+/// Describes a workload that has no checker left, because its only one needs replica reads.
+pub(super) fn unchecked_workload(plan: &Plan, history: &History) -> Option<String> {
+    let unsupported = unsupported_keyspaces(history);
+    let workload = plan.suite.workloads.iter().map(|load| &load.workload).find(|workload| {
+        let checkers = workload.checkers(1, &Budget::default());
+        unsupported.iter().any(|it| it == workload.keyspace())
+            && checkers.iter().any(|it| it.name() == "convergence")
+            && checkers.iter().all(|it| it.name() == "convergence" || it.checks_activity())
+    })?;
+    Some(format!(
+        "nothing was checked in {}, because `convergence` needs local reads. Implement \
+         `read_replica` in the client, or add `lost-writes` to the workload's `checkers`",
+        workload.keyspace()
+    ))
 }
 
 /// A connector or a client that falls back to ordinary reads.

@@ -34,6 +34,7 @@ mod final_phase;
 pub mod final_reads;
 mod idle_replicas;
 pub mod judge;
+mod late_writes;
 mod leader_changes;
 mod live;
 mod local_reads;

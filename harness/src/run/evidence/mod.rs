@@ -28,6 +28,7 @@ use itertools::Itertools as _;
 use workloads::{OperationKind, Speaks, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
+use super::local_reads;
 use crate::plan::Plan;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
@@ -45,7 +46,12 @@ pub(super) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
-    let gaps = [recorded, stray_key(plan, history), unreached_node(plan, history)];
+    let gaps = [
+        recorded,
+        stray_key(plan, history),
+        unreached_node(plan, history),
+        local_reads::unchecked_workload(plan, history),
+    ];
     findings.extend(gaps.into_iter().flatten().map(|it| finding("activity", Verdict::Unknown, it)));
     findings
 }

@@ -103,6 +103,14 @@ impl<'h> WorkloadHistory<'h> {
             .filter(move |it| stands_for(&it.kind, kind) && self.is_after_faults(it))
     }
 
+    /// Returns the acknowledged updates that followed the last fault, or all if none did.
+    pub(in crate::run) fn latest_updates(&self) -> Vec<&'h Operation> {
+        let updates = self.attempts.iter().filter(|it| it.operation.is_update() && it.succeeded());
+        let (after, before): (Vec<_>, Vec<_>) = updates.partition(|it| self.is_after_faults(it));
+        let latest = if after.is_empty() { before } else { after };
+        latest.into_iter().map(|it| it.operation).collect()
+    }
+
     fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
         let first = self.faults.as_ref().map_or(u64::MAX, |faults| faults.start);
         attempt.operation.ended.is_some_and(|ended| ended <= first)

@@ -11,6 +11,7 @@ refuses to overwrite a register. With `hides`, the first dequeue finds the queue
 does not support `read_replica`. With `corrupts`, the first write after a `read_replica` gets junk.
 With `starves`, it has after a restart so many busy processes on one CPU that each mostly waits.
 With `stumbles`, it refuses the first eight writes after a `read_replica`.
+With `lags`, reads show an update only three seconds after it.
 """
 
 import json
@@ -45,6 +46,7 @@ if "starves" in habits and life == "later":
 values = dict(json.loads(line) for line in lines)
 mutex, first_request = threading.Lock(), []
 seen: set[str] = set()
+visible_at: list[tuple[float, str, object]] = []
 stumbles = iter(range(1, 9))
 
 
@@ -69,6 +71,8 @@ def serve(request):
         return {"type": "error", "code": 13 if "vague" in habits else 11, "text": "OUTAGE", "reconnect": "redirects" in habits}
     result = old = values.get(key)
     match operation:
+        case "read" | "read_replica" if "lags" in habits:
+            result = {name: value for at, name, value in visible_at if at < time.monotonic()}.get(key)
         case "write" if "drops-writes" in habits and life == "later":
             pass
         case "cas" if old != request["from"]:
@@ -87,6 +91,7 @@ def serve(request):
         case "generate":
             result = values[key] = (old or 0) + 1
     if values.get(key) != old:
+        visible_at.append((time.monotonic() + 3, key, values[key]))
         print(json.dumps([key, values[key]]), file=log, flush=True)
         os.fsync(log.fileno())
     return {} if "value" in request else {"value": result}

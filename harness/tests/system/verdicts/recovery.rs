@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::evidence::{run, suite};
+use super::evidence::{run, suite, workspace};
 use crate::workspace::assert_has;
 
 /// Gives `suite` a second node, and a client on each.
@@ -87,6 +87,41 @@ fn without_local_reads_convergence_is_not_checked_but_a_loss_is_found() {
         assert_has(&output, "set: convergence, because the client has no local reads");
         assert_has(&output, "Exercised: no leader change");
         assert_eq!(output.contains("Invalid lost-writes"), code == 1, "{output}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn without_local_reads_a_workload_that_checks_only_convergence_is_unknown() {
+    let mut suite = suite("register", &["no-local-reads"]);
+    suite["workloads"][0]["workload"]["register"] = json!({"checkers": ["convergence"]});
+    assert_has(&run(&suite, 2), "nothing was checked in register");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_write_has_the_time_of_quiesce_to_become_visible() {
+    for (workload, reads) in [("register", "local-reads"), ("set", "no-local-reads")] {
+        let mut suite = suite(workload, &["lags", reads]);
+        suite["workloads"][0]["workload"][workload] = json!({"checkers": ["lost-writes"]});
+        suite["faults"] = json!([]);
+        suite["phases"]["quiesce"] = json!("4s");
+        run(&suite, 0);
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn losses_are_found_and_those_before_the_last_fault_without_a_wait() {
+    for (workload, habit) in [("register", "drops-writes"), ("set", "forgets")] {
+        let mut suite = suite(workload, &[habit]);
+        suite["workloads"][0]["workload"][workload] =
+            json!({"keys": 1, "checkers": ["lost-writes"]});
+        suite["phases"]["recovery"] = json!("2s");
+        suite["phases"]["quiesce"] = json!("5s");
+        let output = workspace(&suite).schism("run suite.yaml --seed 1", 1).both();
+        assert_has(&output, "lost acknowledged write");
+        assert!(habit != "forgets" || !output.contains("lack recent writes"), "{output}");
     }
 }
 

@@ -1,0 +1,52 @@
+//! Decides whether acknowledged writes that the final reads have missed may only be late.
+//!
+//! Equal copies do not prove that a server has finished its work: all nodes may lag alike, and reads
+//! that a server balances may agree by chance. Lag hides the newest writes of a key, so a run whose
+//! losses all precede the last fault need not wait.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use checker::{AwaitedData, Budget, Checker, Function, History, Operation, Value};
+use workloads::Workload;
+
+use super::evidence::workload_history::WorkloadHistory;
+
+/// Returns the checkers of `workload` that expect its writes in the final reads.
+pub(super) fn checkers(workload: &dyn Workload) -> Vec<Box<dyn Checker>> {
+    let mut checkers = workload.checkers(1, &Budget::default());
+    checkers.retain(|it| it.awaited_data() == Some(AwaitedData::Writes));
+    checkers
+}
+
+/// Returns the keys that lack acknowledged writes, unless their checker has found something else too.
+pub(super) fn incomplete_keys(workload: &dyn Workload, history: &History) -> BTreeSet<String> {
+    let findings = checkers(workload).into_iter().filter_map(|checker| {
+        Some(checker.check(history)).filter(|finding| checker.is_missing_data(finding))
+    });
+    findings.flat_map(|it| it.anomalies).filter_map(|it| it.key).collect()
+}
+
+/// Returns how old the newest write that may be late was when `final_reads` missed it.
+pub(super) fn age_of_newest(
+    workload: &dyn Workload,
+    history: &History,
+    final_reads: &[&Operation],
+) -> Option<Duration> {
+    let updates = WorkloadHistory::new(workload, history).latest_updates();
+    let mut seen = BTreeSet::new();
+    let last_of_each_key = updates.into_iter().rev().filter(|it| seen.insert(&it.key));
+    let ages = last_of_each_key.filter_map(|update| {
+        let read = final_reads.iter().find(|read| read.key == update.key && may_miss(read, update));
+        Some(Duration::from_nanos(read?.began.saturating_sub(update.ended?)))
+    });
+    ages.min()
+}
+
+/// A register that lacks any write lacks its last one, whereas a set may have that.
+fn may_miss(read: &Operation, update: &Operation) -> bool {
+    match (&update.f, &update.argument, read.reply()) {
+        (Function::Add, Value::Int(element), Some(Value::Set(set))) => !set.contains(element),
+        (_, _, reply) => reply.is_some(),
+    }
+}
