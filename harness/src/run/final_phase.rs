@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::notes::{CrashState, Followers, Phase};
+use checker::notes::{Followers, Phase};
 use checker::{Budget, Checker as _, Convergence, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -126,7 +126,7 @@ impl FinalPhase<'_, '_> {
     ) -> Result<()> {
         let clients = self.run.clients;
         let reads_latest = clients.driver.is_direct() && !clients.lacks_local_reads(workload);
-        if reads.is_empty() || reads_latest || history.has_note::<CrashState>() {
+        if reads.is_empty() || reads_latest {
             return Ok(());
         }
         let latest = self.run.recorder.history()?;
