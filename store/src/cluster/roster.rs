@@ -11,6 +11,8 @@ use crate::cluster::ring::NodeId;
 
 /// How many addresses, starts and directories of a member are remembered. They must fit into a handshake.
 const REMEMBERED: usize = 6;
+/// The bits that are set in the number of each directory that began empty under a release with cluster IDs.
+const BEGAN_EMPTY: u64 = 0xffff << 48;
 
 /// How far a data directory has got with removing records.
 ///
@@ -32,10 +34,20 @@ impl Checkpoint {
         Checkpoint { directory, removals: 0 }
     }
 
+    /// Returns the checkpoint of a directory that begins empty, and may still join any cluster.
+    pub(crate) fn of_empty_directory(random: u64) -> Checkpoint {
+        Checkpoint::new(random | BEGAN_EMPTY)
+    }
+
     /// Whether a later state of the same directory is among those `seen`.
     pub fn is_behind(&self, seen: &[Checkpoint]) -> bool {
         seen.iter().any(|it| it.directory == self.directory && it.removals > self.removals)
     }
+}
+
+/// Whether the number of a `directory` is from [`Checkpoint::of_empty_directory`].
+pub(crate) fn began_empty(directory: u64) -> bool {
+    directory & BEGAN_EMPTY == BEGAN_EMPTY
 }
 
 /// What a node remembers of the other members.

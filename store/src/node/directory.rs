@@ -104,6 +104,9 @@ pub(super) async fn enter(
     identity
         .enter(now, boot, |keyspace| used.contains(keyspace) || holds_any(&**engine, keyspace))?;
     identity.keyspaces = Some(keyspaces);
+    if is_first && is_empty(&**engine)? {
+        identity.checkpoint = Some(Checkpoint::of_empty_directory(epoch ^ boot));
+    }
     identity.checkpoint.get_or_insert(Checkpoint::new(epoch ^ boot));
     identity.lock_ctime = seal::lock_ctime(&config.data);
     push_latest(&mut identity.addresses, own_entry(config).peer);

@@ -10,6 +10,7 @@ use super::{Origin, UNKNOWN_ANCESTOR};
 use crate::bug::Bug;
 use crate::cluster::identity::{Identity, State};
 use crate::cluster::ring::NodeId;
+use crate::cluster::roster::began_empty;
 
 /// How long a new cluster that has records may still turn out to be a part of an older one.
 pub(crate) const REJOIN_PERIOD: Duration = Duration::from_hours(10 * 24);
@@ -139,8 +140,12 @@ impl Credentials {
         }
     }
 
+    /// Two empty directories can meet, and then join different clusters. So once a directory has a
+    /// known ancestor, only those of earlier releases count.
     fn shares_directory_with(&self, other: &Credentials) -> bool {
-        self.directories.iter().any(|it| other.directories.contains(it))
+        let has_ancestor = self.origin.ancestor.is_some_and(|it| it != UNKNOWN_ANCESTOR);
+        let mut shared = self.directories.iter().filter(|it| other.directories.contains(it));
+        shared.any(|&it| !has_ancestor || !began_empty(it))
     }
 
     /// Whether this directory can have replaced the one that its node had in the cluster of `other`.

@@ -21,7 +21,7 @@ fn empty(index: usize, members: usize, born: u64) -> Identity {
     Identity {
         born,
         boot: born,
-        checkpoint: Some(Checkpoint::new(born)),
+        checkpoint: Some(Checkpoint::of_empty_directory(born)),
         origin: Some(Origin::default()),
         ..Identity::first("demo", name(index), State::New, topology)
     }
@@ -38,7 +38,11 @@ fn remember(identity: &mut Identity, other: &Identity) {
 
 /// A cluster with records. Unless it `has_id`, an earlier release has created it.
 fn cluster(members: usize, born: u64, has_id: bool) -> Vec<Identity> {
-    let founders: Vec<_> = (0..members).map(|it| empty(it, members, born + it as u64)).collect();
+    let mut founders: Vec<_> =
+        (0..members).map(|it| empty(it, members, born + it as u64)).collect();
+    for founder in founders.iter_mut().filter(|_| !has_id) {
+        founder.checkpoint = Some(Checkpoint::new(founder.born));
+    }
     let mut all = founders.clone();
     for (index, member) in all.iter_mut().enumerate() {
         for other in (0..members).filter(|it| *it != index) {
@@ -131,6 +135,26 @@ fn heal(disks: &mut [Disk], random: u64, seed: u64) -> bool {
         disks[0].identity.origin = Some(origin(&disks[0].identity).founded(random, count, false));
     }
     refusals == 0
+}
+
+#[test]
+fn empty_directories_that_have_met_do_not_link_the_clusters_that_they_join() {
+    for has_id in [false, true] {
+        let wiped =
+            |index| Disk { identity: empty(index, 4, 1000 + index as u64), records_of: None };
+        let mut disks = [
+            Disk { identity: cluster(4, 100, false).remove(0), records_of: Some(0) },
+            wiped(1),
+            wiped(2),
+            Disk { identity: cluster(4, 200, has_id).remove(3), records_of: Some(1) },
+        ];
+        assert!(dial(&mut disks, 1, 2, 0));
+        for (empty, member) in [(1, 0), (2, 3)] {
+            assert!(!dial(&mut disks, empty, member, 0), "it must first adopt the origin");
+            assert!(dial(&mut disks, empty, member, 0));
+        }
+        assert_eq!(relation_at(0, &disks[1].identity, &disks[2].identity), Relation::Foreign);
+    }
 }
 
 #[test]
