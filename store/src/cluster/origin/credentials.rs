@@ -141,11 +141,13 @@ impl Credentials {
     }
 
     /// Two empty directories can meet, and then join different clusters. So once a directory has a
-    /// known ancestor, only those of earlier releases count.
+    /// known ancestor, only those of earlier releases count. A cluster that was downgraded has none.
     fn shares_directory_with(&self, other: &Credentials) -> bool {
         let has_ancestor = self.origin.ancestor.is_some_and(|it| it != UNKNOWN_ANCESTOR);
+        let was_downgraded =
+            [self, other].iter().any(|it| it.origin.ancestor.is_some_and(began_empty));
         let mut shared = self.directories.iter().filter(|it| other.directories.contains(it));
-        shared.any(|&it| !has_ancestor || !began_empty(it))
+        shared.any(|&it| !has_ancestor || was_downgraded || !began_empty(it))
     }
 
     /// Whether this directory can have replaced the one that its node had in the cluster of `other`.
