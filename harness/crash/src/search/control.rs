@@ -130,7 +130,7 @@ impl Trial<'_> {
             self.note_not_checked("durability, because the check also passes when all changes of the workload are lost");
         }
         // A check may only compare files with each other, so they are destroyed in two steps.
-        let blocks = files.blocks(&FilePattern::default(), UNTOUCHED_BLOCKS_MAX)?;
+        let blocks = files.blocks_up_to(&FilePattern::default(), UNTOUCHED_BLOCKS_MAX)?;
         for half in blocks.chunks(blocks.len().div_ceil(2).max(1)) {
             for block in half {
                 files.corrupt(block, Corruption::Zeros)?;

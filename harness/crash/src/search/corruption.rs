@@ -33,9 +33,8 @@ impl Trial<'_> {
         }
         let mut by_rank = BTreeMap::<usize, Vec<Target<'_>>>::new();
         for (point, files) in &states {
-            for file in files
-                .blocks(&self.search.options.pattern, u64::MAX)?
-                .chunk_by(|a, b| a.path == b.path)
+            for file in
+                files.blocks(&self.search.options.pattern)?.chunk_by(|a, b| a.path == b.path)
             {
                 for (index, block) in file.iter().cloned().enumerate() {
                     self.search.report().plan(block.shape(), 1, usize::from(FLIPS) + 1);

@@ -155,11 +155,7 @@ impl Trial<'_> {
             run,
             point: &point,
             losses: &[],
-            state: CrashState {
-                snapshot: point.cached.clone(),
-                lost: BTreeMap::new(),
-                has_zero_tail: false,
-            },
+            state: CrashState { snapshot: point.cached.clone(), lost: BTreeMap::new() },
         };
         let cause = match failed {
             Some(failed) => explain(&crash, failed, "and a restart with the page cache intact")?,

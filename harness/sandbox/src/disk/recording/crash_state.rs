@@ -27,8 +27,6 @@ pub struct CrashState {
     pub snapshot: Snapshot,
     /// The operations that did not reach the disk completely.
     pub lost: BTreeMap<usize, LossKind>,
-    /// Whether the last append that has lengthened a file has lost its last byte.
-    pub has_zero_tail: bool,
 }
 
 /// The consequences of the losses so far for one file.
@@ -58,7 +56,7 @@ impl CrashPoint<'_> {
         let lost = self.unwritten.iter().map(|it| (it.operation, LossKind::Whole)).collect();
         let mut builder = Builder {
             point: self,
-            state: CrashState { snapshot: self.durable.clone(), lost, has_zero_tail: false },
+            state: CrashState { snapshot: self.durable.clone(), lost },
             has_journal_ended: false,
             stale_names: BTreeSet::new(),
             files: BTreeMap::new(),
@@ -91,9 +89,9 @@ impl CrashPoint<'_> {
                 _ => unreachable!("only names, lengths and writes are pending"),
             }
         }
+        builder.state.snapshot.has_zero_tail = builder.files.values().any(|it| it.has_zero_tail);
         for (file, losses) in builder.files {
             builder.state.snapshot.content(file).resize(losses.length)?;
-            builder.state.has_zero_tail |= losses.has_zero_tail;
         }
         Ok(builder.state)
     }

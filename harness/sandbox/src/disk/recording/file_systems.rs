@@ -78,7 +78,7 @@ impl CrashPoint<'_> {
             }
         }
         let mut result =
-            if state.has_zero_tail { FileSystems::ZeroTail } else { FileSystems::Both };
+            if state.snapshot.has_zero_tail { FileSystems::ZeroTail } else { FileSystems::Both };
         let survives = |operation: usize| !state.lost.contains_key(&operation);
         let renames = self.replacing_renames()?;
         for change in self.pending.iter().filter(|it| it.is_append()) {

@@ -25,6 +25,8 @@ type Reuse<'a> = &'a mut dyn FnMut(Id, &Path) -> io::Result<Option<Arc<Content>>
 pub struct Snapshot {
     names: Arc<BTreeMap<Place, Id>>,
     inodes: BTreeMap<Id, Inode>,
+    /// Whether a crash has left it, and lost the last byte of the last append that lengthened a file.
+    pub(super) has_zero_tail: bool,
 }
 
 #[derive(Clone)]
@@ -128,9 +130,14 @@ impl Snapshot {
         hash.digest()
     }
 
-    /// Lists the blocks with data of the files that match `pattern`, file by file. Of a large initial file, it
-    /// lists only the first `base_limit` blocks and those that have changed.
-    pub fn blocks(&self, pattern: &FilePattern, base_limit: u64) -> io::Result<Vec<Block>> {
+    /// Lists the blocks with data of the files that match `pattern`, file by file.
+    pub fn blocks(&self, pattern: &FilePattern) -> io::Result<Vec<Block>> {
+        self.blocks_up_to(pattern, u64::MAX)
+    }
+
+    /// Like [`blocks`](Self::blocks), but of a large initial file, it lists only the first `base_limit` blocks
+    /// and those that have changed.
+    pub fn blocks_up_to(&self, pattern: &FilePattern, base_limit: u64) -> io::Result<Vec<Block>> {
         let (files, mut blocks) = (glob(&pattern.files)?, Vec::new());
         for (path, file) in self.entries() {
             if files.is_match(&path.to_string_lossy()) {
