@@ -130,6 +130,12 @@ impl FinalPhase<'_, '_> {
             return Ok(());
         }
         let latest = self.run.recorder.history()?;
+        // Local copies that differ after they were equal do not lag alike, and might agree again by chance.
+        if !clients.lacks_local_reads(workload)
+            && !Convergence::new(workload.keyspace()).check(&latest).anomalies.is_empty()
+        {
+            return Ok(());
+        }
         let keys = late_writes::incomplete_keys(workload, &latest);
         let final_reads = latest.operations()[history.operations().len()..].iter();
         let final_reads =
