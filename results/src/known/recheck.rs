@@ -5,6 +5,9 @@
 //!
 //! A failed read constrains nothing, so each violation of the edited history is one of the original. No line moves,
 //! so its counterexample refers to the original too.
+//!
+//! Of the replicas that have lost a write of one key, only the first is reported. As a `message` can name a node,
+//! each of the others is checked alone.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -12,6 +15,7 @@ use checker::{
     Anomaly, Budget, Checker, CorruptValues, Event, Finding, Function, History, Kind, Operation,
     Value,
 };
+use itertools::Itertools as _;
 
 use super::KnownFailure;
 use super::outcome::{undecided_part, unknown};
@@ -26,6 +30,7 @@ pub(crate) const STOP_EARLY: [&str; 5] = [
 ];
 /// Checkers of operations' errors. The first caps its list, and a failure hides the second's unfinished programs.
 const CHECK_ERRORS: [&str; 2] = ["corrupt-values", "commands"];
+const LOST_WRITES: &str = "lost-writes";
 
 /// Adds to `findings` what their known anomalies hide. *Requires* that they begin with those of `checkers`.
 pub fn find_hidden_anomalies(
@@ -45,6 +50,9 @@ pub fn find_hidden_anomalies(
             .into_iter()
             .chain([&corrupt_values as &dyn Checker]);
         if let Some(checker) = candidates.find(|it| it.name() == finding.checker) {
+            if finding.checker == LOST_WRITES {
+                recheck.check_each_replica(checker, finding);
+            }
             undecided.extend(recheck.extend(checker, finding));
         }
     }
@@ -106,6 +114,25 @@ impl Recheck<'_> {
             if observations.is_empty() {
                 return undecided_part(&next).filter(|_| undecided_part(finding).is_none());
             }
+        }
+    }
+
+    /// Adds the first anomaly of each kind that one node's copies show without those of the others.
+    fn check_each_replica(&self, checker: &dyn Checker, finding: &mut Finding) {
+        let mut anomalies = finding.anomalies.iter();
+        if !anomalies.any(|anomaly| self.entries.iter().any(|it| it.matches(finding, anomaly))) {
+            return;
+        }
+        let operations = self.history.operations().iter();
+        let reads = operations.filter(|it| it.f == Function::ReadReplica).collect_vec();
+        for node in reads.iter().map(|it| &it.node).unique() {
+            let mut events = self.history.events().to_vec();
+            for line in reads.iter().filter(|it| it.node != *node).filter_map(|it| it.completed) {
+                events[line].kind = Kind::Fail;
+                events[line].value = Value::Nil;
+            }
+            let edited = History::from_events(events).expect("a read may fail in any history");
+            self.add_new_kinds(finding, &checker.check(&edited));
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use checker::Verdict::{Invalid, Unknown, Valid};
 use checker::{
     Budget, Checker, Commands, CorruptValues, Crashes, Finding, History, Keyspace, Linearizability,
+    LostWrites,
 };
 use results::known::{
     KnownFailure, KnownOutcome, SUGGESTION_HEADING, find_hidden_anomalies, suggest,
@@ -99,6 +100,19 @@ fn a_capped_list_of_known_anomalies_does_not_hide_another() {
         let keys = "anomaly: corrupt value, message: zeros";
         let (known, _) =
             check(CorruptValues::default(), &history(&reads.join(";")), keys, &Budget::default());
+        assert_eq!(known.conclusion, conclusion);
+    }
+}
+
+#[test]
+fn the_known_loss_of_one_node_does_not_hide_that_of_another() {
+    for (second_copy, conclusion) in [("1", Valid), ("nil", Invalid)] {
+        let history = history(&format!(
+            r#"a:1 write 1 > 1; a:1 read-replica nil :node "n1" > nil;
+               a:1 read-replica nil :node "n2" > {second_copy}"#
+        ));
+        let keys = "anomaly: lost acknowledged write, message: n1";
+        let (known, _) = check(LostWrites::new("a"), &history, keys, &Budget::default());
         assert_eq!(known.conclusion, conclusion);
     }
 }
