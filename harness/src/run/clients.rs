@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -36,6 +36,7 @@ pub(crate) struct Clients {
     startup: Duration,
     /// By keyspace, for the workloads that have both replica reads and ordinary ones.
     local_reads: BTreeMap<String, Arc<LocalReads>>,
+    copies_at_rest: Mutex<BTreeMap<String, Value>>,
 }
 
 impl Clients {
@@ -66,6 +67,7 @@ impl Clients {
             connect_time: OnceLock::new(),
             startup,
             local_reads,
+            copies_at_rest: Mutex::default(),
         }
     }
 
@@ -144,6 +146,11 @@ impl Clients {
         self.connect_time.get().copied().unwrap_or_default()
     }
 
+    /// Returns the value of each key on which `await_equal_copies` last saw the replicas agree.
+    pub(super) fn copies_at_rest(&self) -> MutexGuard<'_, BTreeMap<String, Value>> {
+        self.copies_at_rest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Waits until the copies of all nodes are equal, where only clients can tell. Returns whether any
     /// were compared, or what still differs after `limit`. These reads are not recorded.
     pub(super) async fn await_equal_copies(
@@ -173,6 +180,11 @@ impl Clients {
                     copies = read_copies(&mut clients, &read).await;
                 }
                 has_compared |= copies.len() > 1 && !self.lacks_local_reads(&**workload);
+                let is_local =
+                    read.f == Function::ReadReplica && !self.lacks_local_reads(&**workload);
+                if let Some(copy) = copies.pop().filter(|_| is_local) {
+                    self.copies_at_rest().insert(read.key, copy);
+                }
             }
         }
         Ok(has_compared)

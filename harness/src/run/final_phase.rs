@@ -130,9 +130,7 @@ impl FinalPhase<'_, '_> {
             return Ok(());
         }
         let latest = self.run.recorder.history()?;
-        // Local copies that differ after they were equal do not lag alike, and might agree again by chance.
-        if !clients.lacks_local_reads(workload)
-            && !Convergence::new(workload.keyspace()).check(&latest).anomalies.is_empty()
+        if !clients.lacks_local_reads(workload) && self.unsettled_keys(workload, &latest)?.is_none()
         {
             return Ok(());
         }
@@ -161,8 +159,32 @@ impl FinalPhase<'_, '_> {
         self.run.recorder.awaits_data(None)
     }
 
-    /// Repeats the final reads of keys whose copies differ, for as long as replicas may lag. They were equal
-    /// at rest, but an indeterminate update can take effect at any later time.
+    /// Returns the keys whose copies differ, if a late update can explain each: an indeterminate one, or
+    /// one that no copy showed at rest. Any other key might agree by chance when it is read again.
+    fn unsettled_keys(
+        &self,
+        workload: &dyn Workload,
+        history: &History,
+    ) -> Result<Option<BTreeSet<String>>> {
+        let keyspace = workload.keyspace();
+        let anomalies = Convergence::new(keyspace).check(history).anomalies;
+        let divergent: BTreeSet<_> = anomalies.into_iter().filter_map(|it| it.key).collect();
+        if divergent.is_empty() {
+            return Ok(Some(divergent));
+        }
+        let copies = self.run.clients.copies_at_rest();
+        let mut explained = late_writes::keys_behind_at_rest(keyspace, history, &copies)?;
+        let operations = history.operations().iter();
+        let indeterminate = operations.filter(|it| {
+            !it.is_ok()
+                && it.may_have_happened()
+                && !matches!(it.f, Function::Read | Function::ReadReplica)
+        });
+        explained.extend(indeterminate.filter_map(|it| it.key.clone()));
+        Ok(divergent.is_subset(&explained).then_some(divergent))
+    }
+
+    /// Repeats the final reads of unsettled keys, for as long as replicas may lag.
     async fn reread_while_divergent(
         &mut self,
         workload: &dyn Workload,
@@ -170,22 +192,12 @@ impl FinalPhase<'_, '_> {
         reads: &[Invocation],
         history: &History,
     ) -> Result<()> {
-        let indeterminate = history
-            .operations()
-            .iter()
-            .filter(|it| !it.is_ok() && it.may_have_happened() && it.f != Function::Read);
-        let unsettled: BTreeSet<_> = indeterminate.filter_map(|it| it.key.as_ref()).collect();
-        if !needs_all_replicas(workload) || !reads.iter().any(|it| unsettled.contains(&it.key)) {
+        if !needs_all_replicas(workload) {
             return Ok(());
         }
-        let convergence = Convergence::new(workload.keyspace());
         for time in self.attempt_times().into_iter().skip(1) {
-            let anomalies = convergence.check(&self.run.recorder.history()?).anomalies;
-            let divergent: BTreeSet<_> = anomalies.into_iter().filter_map(|it| it.key).collect();
-            // No late update explains another key, which might agree by chance at the next attempt.
-            if divergent.is_empty() || !divergent.iter().all(|it| unsettled.contains(it)) {
-                break;
-            }
+            let unsettled = self.unsettled_keys(workload, &self.run.recorder.history()?)?;
+            let Some(divergent) = unsettled.filter(|keys| !keys.is_empty()) else { break };
             self.run.progress.note(&format!(
                 "the final reads of {} differ between nodes; repeating them in {:.0?}",
                 workload.keyspace(),

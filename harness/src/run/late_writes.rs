@@ -4,10 +4,13 @@
 //! that a server balances may agree by chance. Lag hides the newest writes of a key, so a run whose
 //! losses all precede the last fault need not wait.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use checker::{AwaitedData, Budget, Checker, Function, History, Operation, Value};
+use anyhow::Result;
+use checker::{
+    AwaitedData, Budget, Checker, Function, History, Kind, LostWrites, Operation, Value,
+};
 use workloads::Workload;
 
 use super::evidence::workload_history::WorkloadHistory;
@@ -25,6 +28,25 @@ pub(super) fn incomplete_keys(workload: &dyn Workload, history: &History) -> BTr
         Some(checker.check(history)).filter(|finding| checker.is_missing_data(finding))
     });
     findings.flat_map(|it| it.anomalies).filter_map(|it| it.key).collect()
+}
+
+/// Returns the keys whose copies lacked acknowledged writes while they were equal. `history` must
+/// have the final reads.
+pub(super) fn keys_behind_at_rest(
+    keyspace: &str,
+    history: &History,
+    copies_at_rest: &BTreeMap<String, Value>,
+) -> Result<BTreeSet<String>> {
+    let mut events = history.events().to_vec();
+    for read in events.iter_mut().filter(|it| it.f == Function::ReadReplica && it.kind == Kind::Ok)
+    {
+        if let Some(copy) = read.key.as_ref().and_then(|key| copies_at_rest.get(key)) {
+            read.value = copy.clone();
+        }
+    }
+    let finding = LostWrites::new(keyspace).check(&History::from_events(events)?);
+    let keys = finding.anomalies.into_iter().filter_map(|it| it.key);
+    Ok(keys.filter(|key| copies_at_rest.contains_key(key)).collect())
 }
 
 /// Returns how old the newest write that may be late was when `final_reads` missed it.

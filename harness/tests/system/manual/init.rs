@@ -150,6 +150,35 @@ fn a_write_that_takes_effect_during_the_final_reads_gets_time_to_replicate() {
     }
 }
 
+/// Hides the write-once keys from every node's first local read, which finds the copies at rest, and
+/// from the primary's next `HIDDEN_READS`.
+const UNEVEN_LAG: &str = r#"
+local_reads = []
+def serve(request: str) -> str:
+    if request.startswith("LOCAL once"):
+        local_reads.append(request)
+        if local_reads.count(request) <= 1 + (HIDDEN_READS if ADDRESS == PRIMARY else 0):
+            return "null"
+"#;
+
+#[test]
+#[ignore = "slow tier"]
+fn writes_that_no_copy_showed_at_rest_may_appear_on_one_node_after_another() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "kill: { nodes: [n2], at: 0s, lasting: 100ms }");
+    let suite = here.read("suite.yaml").replace("faults: 6s", "faults: 1s");
+    here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 8s"));
+    let server = here.read("server.py");
+    for (hidden_reads, code) in [("1", 0), ("1000", 1)] {
+        let patch = UNEVEN_LAG.replace("HIDDEN_READS", hidden_reads);
+        here.write("server.py", &server.replace("def serve(request: str) -> str:\n", &patch));
+        let output = here.schism("run suite.yaml --seed 1", code).out;
+        assert_eq!(output.contains("divergent replicas of once:"), code == 1, "{output}");
+    }
+}
+
 #[test]
 #[ignore = "slow tier"]
 fn the_client_starts_once_for_the_workloads_and_once_for_the_final_reads() {
