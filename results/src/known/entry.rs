@@ -11,6 +11,7 @@ use super::{message, names};
 
 /// At the end of a cause, it matches any text.
 const WILDCARD: &str = "...";
+const LOST_WRITE: &str = "lost acknowledged write";
 const CAUSE_PREFIXES: [&str; 7] =
     ["lost ", "torn ", "hole in ", "crash ", "restart ", "failed ", "undetected "];
 
@@ -115,6 +116,16 @@ impl KnownFailure {
                     format!("no anomaly is called `{name}`; the closest names are {nearest}"),
                 );
             }
+            if let Some(node) = self.message.iter().find(|it| is_node_name(it))
+                && display_name::anomaly(name) == LOST_WRITE
+            {
+                return refuse(
+                    "message",
+                    format!(
+                        "`{node}` also matches the losses of other nodes; use `in the replica at {node}`"
+                    ),
+                );
+            }
             if names::needs_message(name) && self.message.is_empty() {
                 return refuse(
                     "anomaly",
@@ -177,6 +188,10 @@ impl KnownFailure {
         self.allow_unknown.contains(&finding.checker)
             && self.keyspace.iter().zip(&finding.keyspace).all(|(own, other)| own == other)
     }
+}
+
+fn is_node_name(text: &str) -> bool {
+    text.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 fn keyspace<'a>(finding: &'a Finding, anomaly: &'a Anomaly) -> Option<&'a str> {

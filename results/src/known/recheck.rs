@@ -7,15 +7,14 @@
 //! so its counterexample refers to the original too.
 //!
 //! Of the replicas that have lost a write of one key, only the first is reported. As a `message` can name a node,
-//! each of the others is checked alone.
+//! the others are checked too.
 
 use std::sync::atomic::Ordering::Relaxed;
 
 use checker::{
-    Anomaly, Budget, Checker, CorruptValues, Event, Finding, Function, History, Kind, Operation,
-    Value,
+    Anomaly, Budget, Checker, CorruptValues, Event, Finding, Function, History, Kind, LostWrites,
+    Operation, Value,
 };
-use itertools::Itertools as _;
 
 use super::KnownFailure;
 use super::outcome::{undecided_part, unknown};
@@ -51,7 +50,7 @@ pub fn find_hidden_anomalies(
             .chain([&corrupt_values as &dyn Checker]);
         if let Some(checker) = candidates.find(|it| it.name() == finding.checker) {
             if finding.checker == LOST_WRITES {
-                recheck.check_each_replica(checker, finding);
+                recheck.add_other_replicas(finding);
             }
             undecided.extend(recheck.extend(checker, finding));
         }
@@ -117,22 +116,12 @@ impl Recheck<'_> {
         }
     }
 
-    /// Adds the first anomaly of each kind that one node's copies show without those of the others.
-    fn check_each_replica(&self, checker: &dyn Checker, finding: &mut Finding) {
+    /// Adds the first loss of each kind that a known loss on another replica hides.
+    fn add_other_replicas(&self, finding: &mut Finding) {
         let mut anomalies = finding.anomalies.iter();
-        if !anomalies.any(|anomaly| self.entries.iter().any(|it| it.matches(finding, anomaly))) {
-            return;
-        }
-        let operations = self.history.operations().iter();
-        let reads = operations.filter(|it| it.f == Function::ReadReplica).collect_vec();
-        for node in reads.iter().map(|it| &it.node).unique() {
-            let mut events = self.history.events().to_vec();
-            for line in reads.iter().filter(|it| it.node != *node).filter_map(|it| it.completed) {
-                events[line].kind = Kind::Fail;
-                events[line].value = Value::Nil;
-            }
-            let edited = History::from_events(events).expect("a read may fail in any history");
-            self.add_new_kinds(finding, &checker.check(&edited));
+        if anomalies.any(|anomaly| self.entries.iter().any(|it| it.matches(finding, anomaly))) {
+            let checker = LostWrites::new(finding.keyspace.as_deref()).for_each_replica();
+            self.add_new_kinds(finding, &checker.check(self.history));
         }
     }
 

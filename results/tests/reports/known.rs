@@ -111,7 +111,7 @@ fn the_known_loss_of_one_node_does_not_hide_that_of_another() {
             r#"a:1 write 1 > 1; a:1 read-replica nil :node "n1" > nil;
                a:1 read-replica nil :node "n2" > {second_copy}"#
         ));
-        let keys = "anomaly: lost acknowledged write, message: n1";
+        let keys = "anomaly: lost acknowledged write, message: in the replica at n1";
         let (known, _) = check(LostWrites::new("a"), &history, keys, &Budget::default());
         assert_eq!(known.conclusion, conclusion);
     }
@@ -232,6 +232,7 @@ fn a_mistaken_entry_is_refused() {
         ("anomaly: node crash", "add a `message`"),
         ("anomaly: node crash, message: 'a|'", "matches an empty text"),
         ("anomaly: node crash, message: '('", "invalid regular expression"),
+        ("anomaly: lost acknowledged write, message: n2", "use `in the replica at n2`"),
         ("anomaly: []", "exactly one of"),
         ("cause: lsot `write log`", "copy it from the report"),
         ("cause: '...'", "matches every failure"),

@@ -32,13 +32,14 @@ use crate::verdict::tally::{Judgement, Tally};
 pub struct LostWrites {
     keyspace: Keyspace,
     replicas: Option<usize>,
+    reports_each_replica: bool,
 }
 
 impl LostWrites {
     /// Checks the registers, siblings and sets of `keyspace`. Every node that was read must answer,
     /// or say that it is no replica.
     pub fn new(keyspace: impl Into<Keyspace>) -> LostWrites {
-        LostWrites { keyspace: keyspace.into(), replicas: None }
+        LostWrites { keyspace: keyspace.into(), replicas: None, reports_each_replica: false }
     }
 
     /// Sets how many replicas each key has. With fewer answers the verdict is unknown, because a
@@ -46,6 +47,12 @@ impl LostWrites {
     #[must_use]
     pub fn with_replicas(self, replicas: usize) -> LostWrites {
         LostWrites { replicas: Some(replicas), ..self }
+    }
+
+    /// Reports the anomalies of every replica of a key, instead of only the first of each name.
+    #[must_use]
+    pub fn for_each_replica(self) -> LostWrites {
+        LostWrites { reports_each_replica: true, ..self }
     }
 }
 
@@ -105,7 +112,9 @@ impl LostWrites {
         let lost = lost(usage, key, copies, sums);
         let faults = copies.held.iter().map(|copy| origins.fault_of(copy));
         let of_replicas = faults.zip(lost).flat_map(|(fault, lost)| [fault, lost]).flatten();
-        let anomalies = first_of_each_name(clients.into_iter().chain(of_replicas));
+        let found = clients.into_iter().chain(of_replicas);
+        let anomalies =
+            if self.reports_each_replica { found.collect() } else { first_of_each_name(found) };
         if !anomalies.is_empty() {
             return Judgement::Broken(anomalies);
         }
