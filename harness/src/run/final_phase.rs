@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Followers, Phase};
-use checker::{Budget, Checker as _, Convergence, Function, History, Operation, Verdict};
+use checker::{Budget, Function, History, Operation, Verdict};
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep, sleep_until};
 use workloads::{Invocation, OperationKind, Workload};
@@ -130,11 +130,7 @@ impl FinalPhase<'_, '_> {
             return Ok(());
         }
         let latest = self.run.recorder.history()?;
-        if !clients.lacks_local_reads(workload) && self.unsettled_keys(workload, &latest)?.is_none()
-        {
-            return Ok(());
-        }
-        let keys = late_writes::incomplete_keys(workload, &latest);
+        let mut keys = late_writes::lagging_keys(clients, workload, &latest)?;
         let final_reads = latest.operations()[history.operations().len()..].iter();
         let final_reads =
             final_reads.filter(|it| it.key.as_ref().is_some_and(|key| keys.contains(key)));
@@ -149,42 +145,21 @@ impl FinalPhase<'_, '_> {
         ));
         self.run.recorder.awaits_data(Some(workload.keyspace()))?;
         self.supervisor.cluster.supervising(sleep(wait)).await?;
-        let reads = reads.iter().filter(|it| keys.contains(&it.key)).cloned().collect_vec();
         for _ in 0..CONFIRMATIONS {
-            self.read_all_nodes(workload, load, reads.clone(), history).await?;
-            if !late_writes::incomplete_keys(workload, &self.run.recorder.history()?).is_empty() {
+            let reads = reads.iter().filter(|it| keys.contains(&it.key)).cloned().collect();
+            self.read_all_nodes(workload, load, reads, history).await?;
+            // Lag explains nothing any more, so a key that fails keeps these reads as its last.
+            keys = &keys
+                - &late_writes::failing_keys(clients, workload, &self.run.recorder.history()?);
+            if keys.is_empty() {
                 break;
             }
         }
         self.run.recorder.awaits_data(None)
     }
 
-    /// Returns the keys whose copies differ, if a late update can explain each: an indeterminate one, or
-    /// one that no copy showed at rest. Any other key might agree by chance when it is read again.
-    fn unsettled_keys(
-        &self,
-        workload: &dyn Workload,
-        history: &History,
-    ) -> Result<Option<BTreeSet<String>>> {
-        let keyspace = workload.keyspace();
-        let anomalies = Convergence::new(keyspace).check(history).anomalies;
-        let divergent: BTreeSet<_> = anomalies.into_iter().filter_map(|it| it.key).collect();
-        if divergent.is_empty() {
-            return Ok(Some(divergent));
-        }
-        let copies = self.run.clients.copies_at_rest();
-        let mut explained = late_writes::keys_behind_at_rest(keyspace, history, &copies)?;
-        let operations = history.operations().iter();
-        let indeterminate = operations.filter(|it| {
-            !it.is_ok()
-                && it.may_have_happened()
-                && !matches!(it.f, Function::Read | Function::ReadReplica)
-        });
-        explained.extend(indeterminate.filter_map(|it| it.key.clone()));
-        Ok(divergent.is_subset(&explained).then_some(divergent))
-    }
-
-    /// Repeats the final reads of unsettled keys, for as long as replicas may lag.
+    /// Repeats the final reads of keys whose copies differ, for as long as replicas may lag. They were equal
+    /// at rest, but an indeterminate update can take effect at any later time.
     async fn reread_while_divergent(
         &mut self,
         workload: &dyn Workload,
@@ -192,12 +167,17 @@ impl FinalPhase<'_, '_> {
         reads: &[Invocation],
         history: &History,
     ) -> Result<()> {
-        if !needs_all_replicas(workload) {
+        let unsettled = late_writes::keys_with_indeterminate_updates(history);
+        if !needs_all_replicas(workload) || !reads.iter().any(|it| unsettled.contains(&it.key)) {
             return Ok(());
         }
         for time in self.attempt_times().into_iter().skip(1) {
-            let unsettled = self.unsettled_keys(workload, &self.run.recorder.history()?)?;
-            let Some(divergent) = unsettled.filter(|keys| !keys.is_empty()) else { break };
+            // No late update explains another key, which might agree by chance at the next attempt.
+            let latest = self.run.recorder.history()?;
+            let divergent = &late_writes::divergent_keys(workload, &latest) & &unsettled;
+            if divergent.is_empty() {
+                break;
+            }
             self.run.progress.note(&format!(
                 "the final reads of {} differ between nodes; repeating them in {:.0?}",
                 workload.keyspace(),

@@ -9,10 +9,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{
-    AwaitedData, Budget, Checker, Function, History, Kind, LostWrites, Operation, Value,
+    AwaitedData, Budget, Checker, Convergence, Function, History, Kind, LostWrites, Operation,
+    Value,
 };
 use workloads::Workload;
 
+use super::clients::Clients;
 use super::evidence::workload_history::WorkloadHistory;
 
 /// Returns the checkers of `workload` that expect its writes in the final reads.
@@ -22,8 +24,54 @@ pub(super) fn checkers(workload: &dyn Workload) -> Vec<Box<dyn Checker>> {
     checkers
 }
 
+/// Returns the keys whose final reads lack writes or differ, if lag can explain that.
+///
+/// Local copies that differ after they were equal need a write that was still on its way. Without
+/// one, they might agree again by chance.
+pub(super) fn lagging_keys(
+    clients: &Clients,
+    workload: &dyn Workload,
+    history: &History,
+) -> Result<BTreeSet<String>> {
+    let mut keys = incomplete_keys(workload, history);
+    let divergent = divergent_keys(workload, history);
+    if !divergent.is_empty() && !clients.lacks_local_reads(workload) {
+        let indeterminate = keys_with_indeterminate_updates(history);
+        keys.retain(|key| !divergent.contains(key) || indeterminate.contains(key));
+        let behind = keys_behind_at_rest(workload.keyspace(), history, &clients.copies_at_rest())?;
+        keys.extend(&divergent & &behind);
+    }
+    Ok(keys)
+}
+
+/// Returns the keys whose final reads lack writes, or whose local copies differ.
+pub(super) fn failing_keys(
+    clients: &Clients,
+    workload: &dyn Workload,
+    history: &History,
+) -> BTreeSet<String> {
+    let mut keys = incomplete_keys(workload, history);
+    if !clients.lacks_local_reads(workload) {
+        keys.extend(divergent_keys(workload, history));
+    }
+    keys
+}
+
+pub(super) fn divergent_keys(workload: &dyn Workload, history: &History) -> BTreeSet<String> {
+    let anomalies = Convergence::new(workload.keyspace()).check(history).anomalies;
+    anomalies.into_iter().filter_map(|it| it.key).collect()
+}
+
+pub(super) fn keys_with_indeterminate_updates(history: &History) -> BTreeSet<String> {
+    let indeterminate =
+        history.operations().iter().filter(|it| !it.is_ok() && it.may_have_happened());
+    let updates =
+        indeterminate.filter(|it| !matches!(it.f, Function::Read | Function::ReadReplica));
+    updates.filter_map(|it| it.key.clone()).collect()
+}
+
 /// Returns the keys that lack acknowledged writes, unless their checker has found something else too.
-pub(super) fn incomplete_keys(workload: &dyn Workload, history: &History) -> BTreeSet<String> {
+fn incomplete_keys(workload: &dyn Workload, history: &History) -> BTreeSet<String> {
     let findings = checkers(workload).into_iter().filter_map(|checker| {
         Some(checker.check(history)).filter(|finding| checker.is_missing_data(finding))
     });
@@ -32,7 +80,7 @@ pub(super) fn incomplete_keys(workload: &dyn Workload, history: &History) -> BTr
 
 /// Returns the keys whose copies lacked acknowledged writes while they were equal. `history` must
 /// have the final reads.
-pub(super) fn keys_behind_at_rest(
+fn keys_behind_at_rest(
     keyspace: &str,
     history: &History,
     copies_at_rest: &BTreeMap<String, Value>,

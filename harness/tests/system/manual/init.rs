@@ -151,13 +151,18 @@ fn a_write_that_takes_effect_during_the_final_reads_gets_time_to_replicate() {
 }
 
 /// Hides the write-once keys from every node's first local read, which finds the copies at rest, and
-/// from the primary's next `HIDDEN_READS`.
+/// from the primary's reads with the numbers `HIDDEN_READS`. With `LOSES`, the primary shows the
+/// oldest of these keys only at rest.
 const UNEVEN_LAG: &str = r#"
 local_reads = []
 def serve(request: str) -> str:
     if request.startswith("LOCAL once"):
         local_reads.append(request)
-        if local_reads.count(request) <= 1 + (HIDDEN_READS if ADDRESS == PRIMARY else 0):
+        number = local_reads.count(request)
+        if LOSES and request.split()[1] == "once:1":
+            if ADDRESS == PRIMARY and number > 1:
+                return "null"
+        elif number == 1 or ADDRESS == PRIMARY and number in HIDDEN_READS:
             return "null"
 "#;
 
@@ -171,12 +176,16 @@ fn writes_that_no_copy_showed_at_rest_may_appear_on_one_node_after_another() {
     let suite = here.read("suite.yaml").replace("faults: 6s", "faults: 1s");
     here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 8s"));
     let server = here.read("server.py");
-    for (hidden_reads, code) in [("1", 0), ("1000", 1)] {
-        let patch = UNEVEN_LAG.replace("HIDDEN_READS", hidden_reads);
+    let run = |hidden_reads, loses, code| {
+        let patch = UNEVEN_LAG.replace("HIDDEN_READS", hidden_reads).replace("LOSES", loses);
         here.write("server.py", &server.replace("def serve(request: str) -> str:\n", &patch));
-        let output = here.schism("run suite.yaml --seed 1", code).out;
-        assert_eq!(output.contains("divergent replicas of once:"), code == 1, "{output}");
-    }
+        here.schism("run suite.yaml --seed 1", code).out
+    };
+    run("[2]", "False", 0);
+    // A write that has had its time must not vanish again.
+    assert_has(&run("[2, 4]", "False", 1), "divergent replicas of once:");
+    // A real loss does not make the late writes of other keys count as lost.
+    assert_has(&run("[2]", "True", 1), " 1 invalid");
 }
 
 #[test]
