@@ -350,6 +350,7 @@ impl Line {
     async fn watch(&self) -> &'static str {
         let watcher = self.outbox.lock().beside.watcher.clone();
         let mut pinged = Instant::now();
+        let mut wake_at = pinged;
         loop {
             let Timing { silence, ping, .. } = self.timing();
             let now = Instant::now();
@@ -357,6 +358,11 @@ impl Line {
                 let Asked { pending, is_closed, .. } = &mut self.outbox.lock().beside;
                 if *is_closed {
                     return "closed";
+                }
+                // While this node did not run, it could neither send requests nor read answers.
+                let stall = now.saturating_duration_since(wake_at);
+                if stall >= silence / 5 {
+                    pending.discount(stall, now);
                 }
                 if pending.silent(now) >= silence {
                     return "silent";
@@ -375,10 +381,12 @@ impl Line {
             }
             let moment = ping.min(silence / 25);
             if is_due {
+                wake_at = now + moment;
                 sleep(moment).await;
             } else {
                 // Many links are idle in a large cluster, and this takes most of their time.
                 let rest = ping.saturating_sub(quiet).max(moment);
+                wake_at = now + rest;
                 let _ = timeout(rest, watcher.notified()).await;
             }
         }
@@ -455,6 +463,21 @@ mod tests {
         for (key, answer) in keys.iter().zip(answers) {
             assert_eq!(answer, Err(CallError::Refused(format!("n1 b\"{key}\""))));
         }
+    }
+
+    #[tokio::test]
+    async fn a_stall_of_this_node_does_not_close_the_connection() {
+        let (listener, address) = bind().await;
+        tokio::spawn(listen(listener, Arc::new(Echo), CancellationToken::new()));
+        let timing = Timing { silence: Duration::from_secs(1), ..quick() };
+        let link = Link::dial(Hello::new("demo", "n1", "n2"), address, timing);
+        connected(&link).await;
+        let (sender, answer) = oneshot::channel();
+        let waiter = Box::new(|answer| drop(sender.send(answer)));
+        link.ask(read("k"), Urgency::Now, soon(), waiter).unwrap();
+        // Blocks the only thread of the runtime.
+        std::thread::sleep(timing.silence);
+        assert_eq!(answer.await.unwrap(), Err(CallError::Refused("n1 b\"k\"".into())));
     }
 
     #[tokio::test]

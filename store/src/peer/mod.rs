@@ -17,6 +17,7 @@
 //! A connection is closed when a reply is due and nothing has arrived for 500 ms, and is redialled after 10 to
 //! 160 ms. An idle connection is probed every 150 ms. Above 20 nodes, redialling and probing slow down in
 //! proportion to the cluster size; otherwise the connections of 50 nodes would keep two cores busy.
+//! A stall of this node, such as a pause of its process, does not count as silence of the other.
 
 mod ballots;
 mod call_error;

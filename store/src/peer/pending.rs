@@ -96,6 +96,11 @@ impl Pending {
         self.owed.map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
     }
 
+    /// Leaves `stall` out of the silence so far.
+    pub(super) fn discount(&mut self, stall: Duration, now: Instant) {
+        self.owed = self.owed.map(|since| now.min(since + stall));
+    }
+
     /// Removes all requests after the connection was lost, and returns their callbacks with the
     /// error for each.
     pub(super) fn lose(&mut self) -> Vec<(Waiter, CallError)> {
@@ -129,6 +134,17 @@ mod tests {
 
     fn nobody() -> Waiter {
         Box::new(|_| ())
+    }
+
+    #[test]
+    fn a_stall_only_delays_the_silence() {
+        let start = Instant::now();
+        let mut pending = Pending::new(start);
+        pending.ask(nobody(), start + ms(9000), start);
+        pending.discount(ms(600), start + ms(700));
+        assert_eq!(pending.silent(start + ms(800)), ms(200));
+        pending.discount(ms(5000), start + ms(900));
+        assert_eq!(pending.silent(start + ms(950)), ms(50), "no credit is left for later");
     }
 
     #[test]
