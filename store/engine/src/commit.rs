@@ -207,7 +207,7 @@ impl Tree {
         };
         self.tell(group, &written, leader);
         written?;
-        if self.is_full(bytes, writer) {
+        if self.is_full(bytes, writer) || self.take_flush_request() {
             match leader {
                 Leader::Guest => {
                     writer.is_full = true;

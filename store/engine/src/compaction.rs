@@ -50,7 +50,18 @@ impl Tree {
                 Err(error) => return Err(error),
             },
         }
+        self.end_reclaiming();
         Ok(true)
+    }
+
+    /// Forgets a bulk removal once its tombstones are gone, so that later ones start no compaction.
+    fn end_reclaiming(&self) {
+        let bulk_removals = self.bulk_removals.load(Relaxed);
+        let state = self.view.current();
+        let all = state.active.census().with_tables(&state.levels);
+        if state.frozen.is_empty() && all.tombstones <= bulk_removals / 8 {
+            self.bulk_removals.fetch_sub(bulk_removals, Relaxed);
+        }
     }
 
     /// Whether no memtable waits to be flushed and no compaction is due.
@@ -68,7 +79,8 @@ impl Tree {
     ) -> Option<Task> {
         let task = rewrite(levels, &self.shared.quarantine.released());
         let held = || held.iter().copied().chain(since_load).collect();
-        task.or_else(|| pick(levels, &self.options.shape, &held()))
+        let bulk_removals = self.bulk_removals.load(Relaxed);
+        task.or_else(|| pick(levels, &self.options.shape, &held(), bulk_removals))
     }
 
     /// Moves tables to a deeper level where nothing overlaps them. Only the manifest changes.

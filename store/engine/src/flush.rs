@@ -24,6 +24,7 @@ impl Tree {
     /// thread calls this at a time.
     pub fn flush_one(&self) -> Result<bool, EngineError> {
         let Some(oldest) = self.view.current().frozen.last().cloned() else { return Ok(false) };
+        self.flush_hook.get().inspect(|hook| hook(self));
         let added = self.write_memtable(&oldest)?;
         let freed = self.publish_flush(&added, &oldest)?;
         self.sync_tracker.forget_below(freed.end);
@@ -37,16 +38,26 @@ impl Tree {
     pub(super) fn freeze_tombstones(&self) -> Result<(), EngineError> {
         let state = self.view.current();
         let recent = state.active.census();
-        let is_due = recent.tombstones > 0 && recent.with_tables(&state.levels).needs_cleanup();
+        let bulk_removals = self.bulk_removals.load(Relaxed);
+        let all = recent.with_tables(&state.levels);
+        let is_due = recent.tombstones > 0 && all.needs_cleanup(bulk_removals);
         // If the tables alone need it, a merge is due or impossible.
-        if !is_due || Census::default().with_tables(&state.levels).needs_cleanup() {
+        if !is_due || Census::default().with_tables(&state.levels).needs_cleanup(bulk_removals) {
             return Ok(());
         }
         // The holder of the lock may be waiting for this thread.
         match self.try_writer() {
             Some(mut writer) if self.queue.ended().is_none() => self.rotate(&mut writer),
-            _ => Ok(()),
+            _ => {
+                self.is_flush_requested.store(true, Relaxed);
+                Ok(())
+            }
         }
+    }
+
+    /// Whether the memtable must end before it is full.
+    pub(super) fn take_flush_request(&self) -> bool {
+        self.is_flush_requested.load(Relaxed) && self.is_flush_requested.swap(false, Relaxed)
     }
 
     /// Returns an edit that adds the new table, or an empty edit for an empty memtable.

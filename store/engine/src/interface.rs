@@ -92,6 +92,16 @@ pub trait Engine: Send + Sync + 'static {
         let _ = bytes;
         Ok(None)
     }
+    /// Makes all committed batches survive a power loss, whatever the sync mode. Blocks meanwhile.
+    fn sync(&self) -> Result<(), EngineError> {
+        Ok(())
+    }
+    /// Frees the memory of recent writes after the next commit, because they will not be read soon.
+    fn flush_soon(&self) {}
+    /// Reports that so many keys were removed in bulk, so that their space is freed without further writes.
+    fn reclaim(&self, removed: u64) {
+        let _ = removed;
+    }
     /// Waits until all queued writes are durable, then stops the engine's threads.
     fn close(&self) -> Result<(), EngineError>;
 }

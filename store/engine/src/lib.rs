@@ -36,6 +36,7 @@ mod directory;
 mod filter;
 mod flush;
 mod format;
+mod hooks;
 mod inspect;
 pub mod interface;
 mod led;

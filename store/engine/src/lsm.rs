@@ -12,6 +12,7 @@
 //! Dropping the engine closes it; its directory stays locked until then.
 
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{JoinHandle, ThreadId};
 use std::time::Duration;
@@ -145,6 +146,18 @@ impl Engine for Lsm {
     fn begin_load(&self, bytes: u64) -> Result<Option<Box<dyn Load + '_>>, EngineError> {
         // A load may add a table to level 0, and too many there would stop writers.
         if self.tree.is_level0_urgent() { Ok(None) } else { self.tree.begin_load(bytes).map(Some) }
+    }
+
+    fn sync(&self) -> Result<(), EngineError> {
+        self.tree.sync_log()
+    }
+
+    fn flush_soon(&self) {
+        self.tree.is_flush_requested.store(true, Relaxed);
+    }
+
+    fn reclaim(&self, removed: u64) {
+        self.tree.bulk_removals.fetch_add(removed, Relaxed);
     }
 
     /// If a callback on one of the engine's threads calls this, it cannot wait for that thread: the engine

@@ -68,6 +68,8 @@ struct State {
     index: HashIndex,
     bytes: usize,
     tombstones: u64,
+    /// The sequence of the first entry.
+    first_sequence: Option<u64>,
     /// Sequences of the living snapshots, with the number of snapshots for each.
     pins: BTreeMap<u64, usize>,
 }
@@ -75,6 +77,8 @@ struct State {
 #[derive(Debug)]
 struct Slot {
     key: Arc<[u8]>,
+    /// The first and the last batch that wrote the key in this memtable.
+    first_sequence: u64,
     sequence: u64,
     value: Option<Bytes>,
     /// Overwritten versions that a snapshot may still read, oldest first.
@@ -103,6 +107,23 @@ impl Memtable {
             self.visible.store(sequence, Ordering::Release);
         }
         state.bytes
+    }
+
+    /// The last sequence applied to this memtable or an earlier one.
+    pub(super) fn visible(&self) -> u64 {
+        self.visible.load(Ordering::Acquire)
+    }
+
+    /// The keys of all batches after `sequence`, each with the first batch that wrote it here; `None` if an earlier memtable may have had some of them.
+    pub(super) fn keys_written_after(&self, sequence: u64) -> Option<Vec<(Bytes, u64)>> {
+        let state = self.read();
+        let before = state.first_sequence.map_or(self.visible(), |first| first - 1);
+        let slots = state.order.values().map(|place| &state.slots[*place]);
+        let later = slots.filter(|slot| slot.sequence > sequence);
+        let is_covered = (before..=self.visible()).contains(&sequence);
+        is_covered.then(|| {
+            later.map(|slot| (Bytes::copy_from_slice(&slot.key), slot.first_sequence)).collect()
+        })
     }
 
     pub(super) fn census(&self) -> Census {
@@ -224,13 +245,16 @@ impl State {
     }
 
     fn put(&mut self, sequence: u64, key: &[u8], value: Option<&[u8]>) {
+        self.first_sequence.get_or_insert(sequence);
         self.bytes += value.map_or(0, <[u8]>::len);
         self.tombstones += u64::from(value.is_none());
         let hash = xxh3_64(key);
         let Some(place) = self.place(key, hash) else {
             self.bytes += key.len() + ENTRY_OVERHEAD_BYTES;
             let value = value.map(Bytes::copy_from_slice);
-            return self.insert(Slot { key: key.into(), sequence, value, older: Vec::new() }, hash);
+            let (key, older) = (key.into(), Vec::new());
+            return self
+                .insert(Slot { key, first_sequence: sequence, sequence, value, older }, hash);
         };
         let slot = &mut self.slots[place];
         let (before, old) = (slot.sequence, slot.value.take());
@@ -403,7 +427,13 @@ mod tests {
         let mut state = State::default();
         for (place, key) in ["a", "b", "c"].into_iter().enumerate() {
             let value = Some(Bytes::from(key));
-            let slot = Slot { key: key.as_bytes().into(), sequence: 1, value, older: Vec::new() };
+            let slot = Slot {
+                first_sequence: 0,
+                key: key.as_bytes().into(),
+                sequence: 1,
+                value,
+                older: Vec::new(),
+            };
             state.insert(slot, 7);
             assert_eq!(state.index.get(7), Some(0));
             assert_eq!(state.place(key.as_bytes(), 7), u32::try_from(place).ok());

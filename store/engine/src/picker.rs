@@ -115,11 +115,12 @@ impl Task {
 }
 
 /// Returns the next task, or `None` if nothing is due. Tables in `held` are never inputs: a merge cannot
-/// read their damaged blocks.
+/// read their damaged blocks. See [`Census::needs_cleanup`] for `bulk_removals`.
 pub(super) fn pick<T: Placed + Clone>(
     levels: &Levels<T>,
     shape: &Shape,
     held: &BTreeSet<u64>,
+    bulk_removals: u64,
 ) -> Option<Task> {
     let targets = Targets::of(levels, shape);
     let picture = PickerInput { levels, shape, held, targets };
@@ -128,7 +129,7 @@ pub(super) fn pick<T: Placed + Clone>(
         level => deeper::pick(&picture, level),
     });
     due.or_else(|| deeper::pick_tombstones(&picture, is_mostly_tombstones)).or_else(|| {
-        Census::default().with_tables(levels).needs_cleanup().then_some(())?;
+        Census::default().with_tables(levels).needs_cleanup(bulk_removals).then_some(())?;
         level0::pick(&picture).or_else(|| deeper::pick_tombstones(&picture, |it| it.tombstones > 0))
     })
 }

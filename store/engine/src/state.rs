@@ -48,6 +48,14 @@ impl State {
         Ok(self.search_tables(key)?.and_then(Found::value))
     }
 
+    /// [`Self::get`] without the active memtable.
+    pub(super) fn get_before_active(&self, key: &[u8]) -> Result<Option<Bytes>, EngineError> {
+        if let Some(found) = self.memtables().skip(1).find_map(|memtable| memtable.get(key)) {
+            return Ok(found.value());
+        }
+        Ok(self.search_tables(key)?.and_then(Found::value))
+    }
+
     /// Whether there is an entry for `key`, be it a value or a tombstone.
     pub(super) fn has_entry(&self, key: &[u8]) -> Result<bool, EngineError> {
         let is_recent = self.memtables().any(|memtable| memtable.get(key).is_some());

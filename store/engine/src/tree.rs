@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use std::time::Instant;
 
@@ -38,7 +38,7 @@ use super::view::View;
 use crate::Sync;
 use crate::interface::{Batch, Done, EngineError, Refused};
 
-type ChangeHook = Box<dyn Fn(&Tree) + Send + std::marker::Sync>;
+pub(super) type ChangeHook = Box<dyn Fn(&Tree) + Send + std::marker::Sync>;
 
 /// A log-structured merge tree without threads of its own.
 pub struct Tree {
@@ -56,7 +56,12 @@ pub struct Tree {
     /// Receives the callbacks of writes that a thread of the engine committed. If not set, that thread calls
     /// them itself.
     pub(super) handler: OnceLock<CompletionHandler>,
-    change_hook: OnceLock<ChangeHook>,
+    pub(super) change_hook: OnceLock<ChangeHook>,
+    pub(super) flush_hook: OnceLock<ChangeHook>,
+    /// See [`Engine::flush_soon`](crate::interface::Engine::flush_soon).
+    pub(super) is_flush_requested: AtomicBool,
+    /// The number of keys that were removed in bulk, until their space is freed.
+    pub(super) bulk_removals: AtomicU64,
     /// The end of the log. The thread that holds this lock leads the group commit, and under
     /// [`Sync::Always`](crate::Sync::Always) syncs the log too.
     writer: Mutex<Writer>,
@@ -94,6 +99,9 @@ impl Tree {
             sync_tracker: writer.sync_tracker(),
             handler: OnceLock::new(),
             change_hook: OnceLock::new(),
+            flush_hook: OnceLock::new(),
+            is_flush_requested: AtomicBool::new(false),
+            bulk_removals: AtomicU64::new(0),
             writer: Mutex::new(writer),
             manifest: Mutex::new(manifest),
             is_manifest_uncertain: AtomicBool::new(false),
@@ -172,38 +180,6 @@ impl Tree {
     /// Marks the log as synced up to its end, so that later damage cannot pass for a torn tail.
     pub fn finish(&self) -> Result<(), EngineError> {
         self.mark_synced(&mut self.writer())
-    }
-
-    /// Lets `change` store a file of the node in the engine's directory. If a sync of the directory fails, the
-    /// engine stops, because names of its own files may be lost too. Later calls then fail at once.
-    #[doc(hidden)]
-    pub fn with_directory<E: From<EngineError>>(
-        &self,
-        change: impl FnOnce(&Directory) -> Result<(), E>,
-    ) -> Result<(), E> {
-        self.directory.last_sync()?;
-        self.announce_change();
-        change(&self.directory).inspect_err(|_| {
-            if let Err(error) = self.directory.last_sync() {
-                self.stop_after_error(&error);
-            }
-        })
-    }
-
-    /// Calls `hook` before each commit, and before each change of a file of the node.
-    #[doc(hidden)]
-    pub fn set_change_hook(&self, hook: ChangeHook) {
-        assert!(self.change_hook.set(hook).is_ok(), "the hook is set only once");
-    }
-
-    pub(super) fn announce_change(&self) {
-        self.change_hook.get().inspect(|hook| hook(self));
-    }
-
-    /// The sequence number of the last batch that is known to be durable; 0 after a failed fsync.
-    #[doc(hidden)]
-    pub fn durable_sequence(&self) -> u64 {
-        self.sync_tracker.synced().unwrap_or(0)
     }
 
     /// Stops accepting writes after an error.

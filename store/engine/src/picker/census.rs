@@ -4,6 +4,8 @@ use crate::levels::{Levels, Placed};
 
 /// Fewer tombstones cost a scan too little to matter.
 const TOMBSTONES_MIN: u64 = 1024;
+/// A bulk removal of a smaller share of the entries is not worth rewriting all tables.
+const BULK_SHARE_MIN: u64 = 64;
 
 /// The numbers of entries and of tombstones among them.
 #[derive(Clone, Copy, Debug, Default)]
@@ -21,8 +23,11 @@ impl Census {
         })
     }
 
-    /// Whether a quarter of the entries are tombstones. Most hide another entry, so about half is garbage.
-    pub(crate) fn needs_cleanup(self) -> bool {
+    /// Whether a quarter of the entries are tombstones: most hide another entry, so about half is garbage.
+    /// Or whether more than an eighth of the tombstones of `bulk_removals` may be left.
+    pub(crate) fn needs_cleanup(self, bulk_removals: u64) -> bool {
+        let is_worthwhile = bulk_removals > self.entries / BULK_SHARE_MIN;
         self.tombstones >= TOMBSTONES_MIN.max(self.entries / 4)
+            || (is_worthwhile && self.tombstones > bulk_removals / 8)
     }
 }

@@ -92,7 +92,7 @@ impl Tree {
     }
 
     fn pick(&self) -> Option<Task> {
-        pick(&self.levels, &self.shape, &self.held)
+        pick(&self.levels, &self.shape, &self.held, 0)
     }
 
     fn table(&self, (level, number): (usize, u64)) -> Arc<Table> {
@@ -355,7 +355,7 @@ fn table(number: u64, keys: std::ops::RangeInclusive<u32>) -> Arc<Table> {
 
 fn picked(added: Vec<(Place, Arc<Table>)>, held: &[u64]) -> Option<Task> {
     let levels = Levels::new().apply(&Edit { removed: Vec::new(), added });
-    pick(&levels, &SHAPE, &held.iter().copied().collect())
+    pick(&levels, &SHAPE, &held.iter().copied().collect(), 0)
 }
 
 /// Tables 1 to 4 of a hundred keys each. Table 4 overlaps tables 1 and 2, the others are disjoint.

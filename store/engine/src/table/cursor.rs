@@ -18,8 +18,9 @@ use super::{Table, open_block, read};
 use crate::cursor::{Cursor, EntryRef};
 use crate::interface::EngineError;
 
-/// Number of consecutive uncached blocks in a partition after which a scan counts as long.
-const MISSES_MAX: usize = 2;
+/// Number of consecutive uncached blocks in a partition after which a scan counts as long. A start and
+/// a repair read many short ranges, each of a few blocks.
+const MISSES_MAX: usize = 8;
 
 /// The purpose of a cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

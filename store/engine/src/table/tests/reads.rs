@@ -53,9 +53,10 @@ fn a_long_scan_reads_partitions_at_once_and_leaves_the_cache_alone() {
     let (table, reads) = large(16 << 20);
     let partitions = table.top().len();
     assert_eq!(walk(&table, Access::Scan, b"").unwrap().len(), 10_000);
-    assert_eq!(reads(), partitions * 4, "per partition: its guide, two blocks, the rest");
+    let reads = reads();
+    assert!(reads <= partitions * 10, "{reads}; per partition: its guide, eight blocks, the rest");
     let cached = table.shared.blocks.bytes();
-    assert!(cached < 100_000, "{cached} bytes cached of a million");
+    assert!(cached < 250_000, "{cached} bytes cached of a million");
 }
 
 #[test]
