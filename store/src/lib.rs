@@ -46,8 +46,8 @@
 //!   any effect
 //! - `TOOBIG`: definite; the pair exceeds the size limit, or the key already has the maximum number
 //!   of siblings: read, merge, and write back with the context
-//! - `OVERLOADED`: definite; the node has reached its limit of concurrent requests and did not
-//!   start this one
+//! - `OVERLOADED`: definite; the node did not start the request, because it would wait too long or
+//!   too many are running
 //! - `UNAVAILABLE`: definite; no quorum, and nothing was written on any node
 //! - `CATCHINGUP`: appears only among the reasons of an `UNAVAILABLE`; that node started without
 //!   data, or became a replica of the key, and refuses reads of the key until it has compared its
@@ -94,6 +94,7 @@ pub mod operation;
 pub mod peer;
 #[cfg(test)]
 mod random;
+mod recent;
 pub mod replication;
 #[cfg(test)]
 mod script;

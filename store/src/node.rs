@@ -37,6 +37,7 @@ mod recovery;
 mod repair;
 mod seal;
 mod settings;
+mod tasks;
 mod warnings;
 
 pub use check::{ConfigError, check};
@@ -45,10 +46,8 @@ pub use recovery::{Recovery, recover, recover_directory};
 pub use seal::SEAL_FILE;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
-use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use rand::SeedableRng;
 use rand::rngs::{ChaCha8Rng, SysRng};
@@ -56,21 +55,15 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::background::Background;
 use crate::client::server;
-use crate::cluster::identity::{Identity, IdentityFile};
+use crate::cluster::identity::Identity;
 use crate::config::Config;
-use crate::metrics;
 use crate::metrics::Requests;
 use crate::node::machine::Machine;
 use crate::node::maps::End;
-use crate::peer::gossip;
-use crate::peer::{Transport, listen_with};
-use crate::replication::anti_entropy::{AntiEntropy, Reaper};
+use crate::peer::Transport;
 use crate::replication::coordinator::Coordinator;
-use crate::replication::handoff;
-use crate::replication::replica::ReplicaError;
-use crate::replication::settle::Settling;
+use crate::replication::replica::{ReplicaError, Summarizer};
 use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::Lsm;
 
@@ -86,6 +79,7 @@ pub struct Node {
     coordinator: Arc<Coordinator>,
     front: Arc<front::ClientHandler>,
     engine: Arc<Lsm>,
+    summarizer: Arc<Summarizer>,
     clients: TcpListener,
     access: Arc<server::Access>,
     /// Cancelled when the shutdown begins.
@@ -146,14 +140,15 @@ impl Node {
             &mut random,
         )
         .await;
-        let open::Opened { coordinator, identity, gate } = opened.map_err(unusable)?;
+        let open::Opened { coordinator, identity, gate, summarizer } = opened.map_err(unusable)?;
         identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
         let at = clients.local_addr().unwrap_or(me.client);
         let nodes_at = nodes.local_addr().unwrap_or(me.peer);
         let (stop, draining) = (CancellationToken::new(), CancellationToken::new());
         let mut loops = JoinSet::new();
-        let anti_entropy = anti_entropy(&coordinator, identity).map_err(StartError::Thread)?;
+        let anti_entropy =
+            tasks::anti_entropy(&coordinator, identity).map_err(StartError::Thread)?;
         let anti_entropy = Arc::new(anti_entropy);
         let requests = Arc::new(Requests::new(active.keyspaces.keys()));
         let identity = anti_entropy.identity.clone();
@@ -162,7 +157,8 @@ impl Node {
         let maps = Arc::new(maps);
         let serving = stop.child_token();
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
-        begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
+        loops.spawn(summarizer.clone().run(stop.clone()));
+        tasks::begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
         maps.await_former_cluster().await;
         let budget = Arc::new(server::Budget::new(config.limits.client_bytes));
         let figures = figures::Figures::new(
@@ -176,7 +172,7 @@ impl Node {
         let metrics_at = collectors.as_ref().and_then(|it| it.local_addr().ok());
         if let Some(collectors) = collectors {
             let readiness = readiness::check(coordinator.clone(), engine.clone(), draining.clone());
-            loops.spawn(serve_http(collectors, figures.clone(), readiness, stop.clone()));
+            loops.spawn(tasks::serve_http(collectors, figures.clone(), readiness, stop.clone()));
         }
         let info = info::Info::new(&config, figures, maps.clone());
         let coordinates = coordinator.clone();
@@ -189,6 +185,7 @@ impl Node {
             engine: engine.clone(),
             limits: server::Limits::configured(&config.limits),
             budget,
+            refusal_turns: front::RefusalTurns::default(),
             maps: maps.clone(),
         };
         let front = Arc::new(front);
@@ -200,6 +197,7 @@ impl Node {
             coordinator,
             front,
             engine,
+            summarizer,
             clients,
             access,
             draining,
@@ -254,6 +252,7 @@ impl Node {
             coordinator,
             front,
             engine,
+            summarizer,
             clients,
             access,
             draining,
@@ -290,7 +289,11 @@ impl Node {
         };
         peers.close();
         drop((coordinator, maps));
-        let closed = tokio::task::spawn_blocking(move || engine.close()).await;
+        let close = move || {
+            summarizer.finish();
+            engine.close()
+        };
+        let closed = tokio::task::spawn_blocking(close).await;
         tracing::info!(node = name, "closed");
         closed.unwrap_or_else(|_| Err(EngineError::Closed("closing it panicked".to_owned())))?;
         if let Some(why) = outdated {
@@ -298,100 +301,4 @@ impl Node {
         }
         Ok(must_reopen.map_err(EndError::Map)?.then_some((machine, config)))
     }
-}
-
-/// Serves the metrics and health checks of this node.
-async fn serve_http(
-    listener: TcpListener,
-    figures: Arc<figures::Figures>,
-    readiness: metrics::Readiness,
-    stop: CancellationToken,
-) {
-    let text = move || metrics::text(figures.metrics(&figures.members()));
-    metrics::serve_with(listener, text, readiness, metrics::Bounds::default(), stop).await;
-}
-
-fn anti_entropy(
-    coordinator: &Coordinator,
-    identity: Arc<IdentityFile>,
-) -> std::io::Result<AntiEntropy> {
-    let Coordinator { placement, replica, peers, view, stats, grace, .. } = coordinator;
-    Ok(AntiEntropy {
-        placement: placement.clone(),
-        replica: replica.clone(),
-        peers: peers.clone(),
-        view: view.clone(),
-        stats: stats.clone(),
-        grace: grace.clone(),
-        identity,
-        background: Arc::new(Background::start()?),
-        readers: Arc::new(Background::start()?),
-    })
-}
-
-fn settling(coordinator: &Coordinator, identity: Arc<IdentityFile>) -> Settling {
-    let Coordinator { grace, hints, replica, stats, peers, nonces, .. } = coordinator;
-    Settling {
-        grace: grace.clone(),
-        hints: hints.clone(),
-        replica: replica.clone(),
-        identity,
-        stats: stats.clone(),
-        peers: peers.clone(),
-        boot: nonces.boot(),
-    }
-}
-
-/// Starts all background tasks: the port for nodes, gossip, handoff, anti-entropy.
-fn begin(
-    loops: &mut JoinSet<()>,
-    coordinator: &Arc<Coordinator>,
-    anti_entropy: &Arc<AntiEntropy>,
-    maps: &Arc<maps::Maps>,
-    nodes: TcpListener,
-    random: &mut ChaCha8Rng,
-    stop: &CancellationToken,
-) {
-    let Coordinator { peers, view, hints, replica, limits, .. } = &**coordinator;
-    let settling = Arc::new(settling(coordinator, anti_entropy.identity.clone()));
-    let asks = Arc::new(asks::Asks {
-        cluster: maps.cluster().to_owned(),
-        coordinator: coordinator.clone(),
-        exchanges: anti_entropy.answers(),
-        settling: settling.clone(),
-        identity: anti_entropy.identity.clone(),
-        maps: maps.clone(),
-        deadline_ms: AtomicU64::new(limits.deadline_ms),
-    });
-    loops.spawn(listen_with(
-        peers.transport().clone(),
-        peers.reconnect_signal(),
-        nodes,
-        asks,
-        stop.clone(),
-    ));
-    loops.spawn(maps.clone().run(ChaCha8Rng::from_rng(random), stop.clone()));
-    loops.spawn(gossip::run(
-        Duration::from_millis(limits.gossip_every_ms),
-        view.clone(),
-        peers.clone(),
-        ChaCha8Rng::from_rng(random),
-        stop.clone(),
-    ));
-    let handoff =
-        handoff::run(hints.clone(), replica.clone(), view.clone(), peers.clone(), stop.clone());
-    loops.spawn(handoff);
-    loops.spawn(anti_entropy.clone().run(ChaCha8Rng::from_rng(random), stop.clone()));
-    let reaper = Reaper { anti_entropy: anti_entropy.clone(), settling };
-    let (maps, stop, every) =
-        (maps.clone(), stop.clone(), Duration::from_millis(limits.reap_every_ms));
-    let is_paused = {
-        let maps = maps.clone();
-        move || maps.keeps_tombstones()
-    };
-    let checkpoint = move || maps.clone().checkpoint_all().boxed();
-    let coordinator = coordinator.clone();
-    loops.spawn(async move {
-        reaper.run_with(&checkpoint, Some(&coordinator), is_paused, every, stop).await;
-    });
 }

@@ -119,7 +119,7 @@ impl Side {
 
 impl Other for Beside {
     async fn ask(&self, ask: Ask) -> Result<Answer, CallError> {
-        let sent = Request { id: 1, ask: Some(ask) }.encode_to_vec();
+        let sent = Request { id: 1, ask: Some(ask), ..Request::default() }.encode_to_vec();
         let start = worked();
         let request = Request::decode(Bytes::from(sent)).map_err(|_| CallError::Confused)?;
         let ask = request.ask.ok_or(CallError::Confused)?;

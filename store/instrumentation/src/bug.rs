@@ -303,6 +303,14 @@ bugs! {
     AnyCluster "any-cluster"
         "Members accept a node whose data directory is from another cluster of the same name: its records replace theirs."
         "this store, at commit f65f71c"
+    StrangerCapturesDisk "stranger-captures-disk"
+        "A node with a new disk joins the cluster of any node that dials it with a later map, although its file does not list that node: it takes writes for a cluster that is left over."
+        "this store, at commit bc3ef6f"
+
+    // Clocks that were wrong.
+    DeleteBehindFloor "delete-behind-floor"
+        "DEL takes the version of its tombstone from the wall clock alone: once a tombstone from a fast clock is reaped, all later writes count from the future, and deletes that miss them have no effect."
+        "this store, at commit bc3ef6f"
 }
 
 impl Bug {

@@ -179,6 +179,8 @@ pub(crate) async fn serve_within<S: Service>(
                     ACCOUNT.scope(account, connection.run(service, stopped)).await;
                     drop(permit);
                 });
+                // A node that is short of CPU time must finish requests before it takes more connections.
+                tokio::task::yield_now().await;
             }
         }
     }

@@ -12,5 +12,6 @@ pub mod owners;
 pub mod placement;
 pub mod ring;
 pub mod roster;
+pub(crate) mod tag_clock;
 mod token_seed;
 pub mod topology;

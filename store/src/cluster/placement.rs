@@ -8,16 +8,17 @@
 //! Invariant: nodes with the same configuration place every key alike and name their trees alike.
 
 mod home;
+mod survey;
 
 pub use home::Home;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::cluster::owners::Owners;
-use crate::cluster::ring::{KeyNodes, NameError, NodeId, ReplicaSet, Rings, Sites, Token};
+use crate::cluster::ring::{NameError, NodeId, ReplicaSet, Sites, Token};
 use crate::cluster::topology::{DEFAULT_KEYSPACE, Fence, Topology};
-use crate::config::{Config, Keyspace, Policy, Quorum};
+use crate::config::Config;
+use survey::Survey;
 
 /// Identifies a tree of the cluster. Each [placement](Placement::after) of a node has others.
 pub type TreeId = usize;
@@ -53,6 +54,8 @@ pub struct Placement {
     /// Members that were declared dead.
     dead: BTreeSet<NodeId>,
     sites: Sites,
+    /// The members in this node's data centre that hold keys, in ascending order.
+    near: Vec<NodeId>,
     /// The virtual nodes at which arcs end, in ascending order.
     tokens: Vec<Token>,
     /// For each keyspace, the home of each arc.
@@ -105,9 +108,8 @@ impl Placement {
         let rings = topology.rings();
         let tokens: Vec<Token> = rings.tokens().into_iter().collect();
         let me = NodeId::new(&config.node)?;
-        let trees = Vec::new();
         let sites = &topology.sites;
-        let mut survey = Survey { me, rings: &rings, topology, tokens: &tokens, first_tree, trees };
+        let mut survey = Survey::new(me, &rings, topology, &tokens, first_tree);
         let added = config.keyspaces.keys().filter(|name| !names.contains(name));
         names.extend(added.cloned().collect::<Vec<_>>());
         let keyspaces = names.iter().zip(0..).filter_map(|(name, id)| {
@@ -115,7 +117,7 @@ impl Placement {
         });
         let keyspaces = keyspaces.collect();
         let default = survey.homes(DEFAULT_KEYSPACE, 0, &config.default);
-        let Survey { me, trees, .. } = survey;
+        let Survey { me, trees, near, .. } = survey;
         let (dead, sites) = (topology.dead.clone(), sites.clone());
         let ids = (first_tree..).zip(&trees);
         let mut mine: Vec<_> = ids.filter(|(_, tree)| tree.replicas.contains(&me)).collect();
@@ -126,6 +128,7 @@ impl Placement {
             me,
             dead,
             sites,
+            near,
             tokens,
             keyspaces,
             default,
@@ -175,6 +178,11 @@ impl Placement {
         &self.sites
     }
 
+    /// Whether `node` is in the data centre of this node.
+    pub(crate) fn is_near(&self, node: &NodeId) -> bool {
+        self.sites.datacentre(node) == self.sites.datacentre(&self.me)
+    }
+
     /// This node.
     pub fn me(&self) -> &NodeId {
         &self.me
@@ -220,7 +228,9 @@ impl Placement {
 
     /// Splits the positions from `first` to `last` into ranges that each lie in one arc.
     pub(crate) fn arcs(&self, first: Token, last: Token) -> impl Iterator<Item = (Token, Token)> {
-        let ends = move || self.tokens().filter(move |token| (first..last).contains(token));
+        let before = |end: Token| self.tokens.partition_point(|token| *token < end);
+        let ends = &self.tokens[before(first)..before(last.max(first))];
+        let ends = move || ends.iter().copied();
         let starts = [first].into_iter().chain(ends().map(|end| Token(end.0 + 1)));
         starts.zip(ends().chain([last]))
     }
@@ -281,85 +291,11 @@ fn keyspace_prefix(key: &[u8]) -> Option<&str> {
     std::str::from_utf8(&key[..colon]).ok()
 }
 
-/// Builds the homes and trees from the rings.
-struct Survey<'a> {
-    me: NodeId,
-    rings: &'a Rings,
-    topology: &'a Topology,
-    tokens: &'a [Token],
-    first_tree: TreeId,
-    trees: Vec<Tree>,
-}
-
-impl Survey<'_> {
-    fn homes(&mut self, name: &str, id: KeyspaceId, settings: &Keyspace) -> Vec<Arc<Home>> {
-        let keyspace: Arc<str> = name.into();
-        let other_n = self.topology.other_n.get(name).copied();
-        let place = |token: &Token| match settings.quorum {
-            Quorum::Strict => self.rings.replicas(*token, settings.n, other_n),
-            Quorum::Sloppy => self.rings.place_resized(*token, settings.n, other_n),
-        };
-        let placed: Vec<KeyNodes> = self.tokens.iter().map(place).collect();
-        let sets: BTreeSet<_> = placed.iter().map(KeyNodes::replica_sets).collect();
-        let sets = Vec::from_iter(sets);
-        let first = self.first_tree + self.trees.len();
-        self.trees.extend(sets.iter().map(|(set, other)| {
-            let owners = [Some(set), other.as_ref()].into_iter().flatten();
-            let moving = other.as_ref().map_or_else(String::new, |other| format!("+{other}"));
-            Tree {
-                name: format!("{name}/{set}{moving}"),
-                keyspace: keyspace.clone(),
-                replicas: ReplicaSet::new(owners.flat_map(ReplicaSet::nodes).cloned()),
-            }
-        }));
-        let mut known: BTreeMap<KeyNodes, Arc<Home>> = BTreeMap::new();
-        let homes = placed.into_iter().map(|nodes| {
-            let home = known.entry(nodes).or_insert_with_key(|nodes| {
-                let rank = sets.binary_search(&nodes.replica_sets()).expect("each has its set");
-                Arc::new(self.home((id, &keyspace), settings, nodes, first + rank))
-            });
-            home.clone()
-        });
-        homes.collect()
-    }
-
-    fn home(
-        &self,
-        (keyspace_id, keyspace): (KeyspaceId, &Arc<str>),
-        settings: &Keyspace,
-        nodes: &KeyNodes,
-        tree: TreeId,
-    ) -> Home {
-        let KeyNodes { list, .. } = nodes;
-        let (me, sites) = (&self.me, &self.topology.sites);
-        let is_near = |node: &&NodeId| sites.datacentre(node) == sites.datacentre(me);
-        let others = list.primaries.iter().filter(|node| *node != me);
-        let mut readers: Vec<NodeId> = others.cloned().collect();
-        readers.sort_by_key(|node| (!is_near(&node), node < me, node.clone()));
-        let owners = Owners::of(nodes, me, sites);
-        let stand_ins: Vec<NodeId> = list.fallbacks.iter().filter(is_near).cloned().collect();
-        Home {
-            keyspace: keyspace.clone(),
-            keyspace_id,
-            settings: settings.clone(),
-            near: readers.iter().filter(is_near).count(),
-            readers: readers.into(),
-            is_mine: owners.all().contains(&self.me),
-            is_only_replica: matches!(settings.policy, Policy::Register | Policy::Lww)
-                && owners.all()[..] == [self.me.clone()]
-                && list.fallbacks.is_empty(),
-            primaries: Owners::primaries(nodes, me, sites),
-            owners,
-            stand_ins: stand_ins.into(),
-            tree,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::cluster::ring::Ring;
+    use crate::config::Policy;
 
     fn placement(node: &str) -> Placement {
         let member = |i| {

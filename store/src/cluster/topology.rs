@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::ring::{NodeId, Ring, Rings, Site, Sites, TokenSeeds};
+use crate::cluster::ring::{NodeId, ReplicaSet, Ring, Rings, Site, Sites, TokenSeeds};
 use crate::config::{Config, Keyspace, Level, Member, Quorum, may_hold_all_copies, overlap};
 
 /// The name of the default keyspace in storage and in the names of its trees.
@@ -196,8 +196,12 @@ impl Topology {
         for (keyspace, Replication { n, w, quorum, .. }) in
             self.keyspaces.iter().filter(|it| is_used(it.0))
         {
-            let holders = if *quorum == Quorum::Sloppy { usize::MAX } else { *n };
-            for set in ring.replica_sets(holders) {
+            let everyone = || ReplicaSet::new(ring.points().iter().map(|(_, node)| node.clone()));
+            let sets = match quorum {
+                Quorum::Sloppy => Vec::from_iter((ring.members() > 0).then(everyone)),
+                Quorum::Strict => ring.replica_sets(*n),
+            };
+            for set in sets {
                 let gone: Vec<NodeId> = set.nodes().iter().filter(is_gone).cloned().collect();
                 let all = self.sites.by_centre(set.nodes());
                 let gone_in = self.sites.by_centre(&gone);

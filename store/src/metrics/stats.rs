@@ -73,6 +73,8 @@ counts! {
     hedges: "schism_hedges", Stats "hedges";
     /// Reads and writes that ended without their quorum.
     quorum_failures: "schism_quorum_failures", Stats "quorum_failures";
+    /// Commands refused with OVERLOADED, because they would have waited too long for a link or a disk.
+    requests_shed: "schism_requests_shed", Stats "requests_shed";
     /// Proposals that had to wait, because another node was proposing on the same key.
     consensus_conflicts: "schism_consensus_conflicts", Stats "consensus_conflicts";
     /// Hints taken for nodes that did not acknowledge a write.

@@ -21,6 +21,7 @@ use crate::peer::message::{
 use crate::peer::{Asker, Handler};
 use crate::replication::anti_entropy::Answers;
 use crate::replication::coordinator::Coordinator;
+use crate::replication::replica::Source;
 use crate::replication::settle::Settling;
 use crate::replication::version::Record;
 
@@ -122,6 +123,11 @@ impl Handler for Asks {
             _ => None,
         });
         self.coordinator.replica.expect(keys);
+        for request in asks.iter().filter(|request| request.is_background) {
+            if let Some(Ask::Write(hint)) = &request.ask {
+                self.coordinator.replica.note_repair(Source::Hints, hint.record.len());
+            }
+        }
     }
 
     fn begin(&self, ask: Ask, asker: Asker) -> Option<(Ask, Asker)> {
@@ -259,8 +265,9 @@ impl Asks {
 
     fn read_held(&self, owner: &str, key: &Bytes) -> Answer {
         let Ok(owner) = NodeId::new(owner) else { return no_member(owner) };
-        let record = self.coordinator.hints.held(&owner, key).map(|record| record.encode());
-        Answer::Record(OwnCopy { record, same: false, floor: 0 })
+        self.coordinator.hints.try_held(&owner, key).map_or_else(Answer::refused, |held| {
+            Answer::Record(OwnCopy { record: held.map(|it| it.encode()), ..OwnCopy::default() })
+        })
     }
 
     async fn hold(&self, owner: &str, write: &ReplicaWrite) -> Answer {

@@ -4,9 +4,12 @@
 //! If some of its keys were written and others failed, the reply is `UNCERTAIN`, whatever the other
 //! failures are.
 
+mod admission;
 mod members;
 mod operations;
 mod sequencing;
+
+pub(super) use admission::RefusalTurns;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -48,6 +51,7 @@ pub(super) struct ClientHandler {
     pub(super) engine: Arc<Lsm>,
     pub(super) limits: Limits,
     pub(super) budget: Arc<Budget>,
+    pub(super) refusal_turns: RefusalTurns,
 }
 
 /// The state of a command after its start.
@@ -61,10 +65,46 @@ enum Begun<'a> {
 }
 
 impl Service for ClientHandler {
-    /// Begins all commands, commits their writes together, and then waits for the commands that are
-    /// not finished.
     async fn execute(&self, commands: Vec<Command>) -> Vec<Reply> {
         self.coordinator.stats.commands.add_all(commands.len() as u64);
+        if self.coordinator.may_be_overloaded() {
+            return Box::pin(self.execute_admitted(commands)).await;
+        }
+        self.execute_all(commands).await
+    }
+
+    fn sequencing(&self, command: &Command) -> Sequencing {
+        sequencing::of(command, &self.coordinator)
+    }
+
+    fn outage(&self) -> Option<String> {
+        fail_stop::outage(&self.engine)
+    }
+
+    fn refused(&self, error: &str) {
+        self.requests.count_error(error);
+    }
+}
+
+impl Begun<'_> {
+    fn has_queued_writes(&self) -> bool {
+        matches!(self, Begun::Waits(begun, _) if begun.has_queued_writes())
+    }
+
+    /// Takes the result if it is known after a commit.
+    fn look(&mut self) {
+        if let Begun::Waits(begun, latency) = self
+            && let Some(result) = begun.answer_after_commit()
+        {
+            *self = Begun::Finished(result, latency);
+        }
+    }
+}
+
+impl ClientHandler {
+    /// Begins all commands, commits their writes together, and then waits for the commands that are
+    /// not finished.
+    async fn execute_all(&self, commands: Vec<Command>) -> Vec<Reply> {
         let now_ms = self.coordinator.replica.now_ms();
         if let Some(replies) = self.execute_locally(&commands, now_ms).await {
             return replies;
@@ -101,35 +141,6 @@ impl Service for ClientHandler {
         join_all(begun.into_iter().map(|it| self.end(it, start, now_ms))).await
     }
 
-    fn sequencing(&self, command: &Command) -> Sequencing {
-        sequencing::of(command, &self.coordinator)
-    }
-
-    fn outage(&self) -> Option<String> {
-        fail_stop::outage(&self.engine)
-    }
-
-    fn refused(&self, error: &str) {
-        self.requests.count_error(error);
-    }
-}
-
-impl Begun<'_> {
-    fn has_queued_writes(&self) -> bool {
-        matches!(self, Begun::Waits(begun, _) if begun.has_queued_writes())
-    }
-
-    /// Takes the result if it is known after a commit.
-    fn look(&mut self) {
-        if let Begun::Waits(begun, latency) = self
-            && let Some(result) = begun.answer_after_commit()
-        {
-            *self = Begun::Finished(result, latency);
-        }
-    }
-}
-
-impl ClientHandler {
     /// Begins a command. A plain `GET` or `SET` needs no future for that.
     fn begin(&self, command: Command) -> Begun<'_> {
         let (begun, latency) = match command {

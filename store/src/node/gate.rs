@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::sync::Notify;
 
 use super::maps::dialled_members;
+use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::identity::{Identity, IdentityFile};
 use crate::cluster::origin::contacts::Contacts;
@@ -113,10 +114,32 @@ impl Gate {
         if self.outdates_source_of(other) {
             return Err(format!("{OUTDATED}{FROM_OLD_COPY}"));
         }
-        if relation == Relation::Follows && !own.lists_you && has_later_map {
+        if relation == Relation::Follows
+            && !own.lists_you
+            && has_later_map
+            && self.may_follow_stranger(other)
+        {
             self.request_adoption(&own, other);
         }
         Ok(delay(relation, &own, other))
+    }
+
+    /// Whether every member that this node lists has shown that it knows of no other cluster, or has left the
+    /// stranger's. Until then one of them may know the real cluster, and the stranger may be a leftover.
+    fn may_follow_stranger(&self, stranger: &Credentials) -> bool {
+        let Some(identity) = self.identity.upgrade() else { return false };
+        let members = identity.read(|it| possible_members(&self.config, it));
+        let agrees = |member: &String| {
+            matches!(self.current_relation(member), Some(Relation::Same | Relation::Leads))
+                || stranger.has_seen_leave(member)
+        };
+        members.iter().all(agrees) || Bug::StrangerCapturesDisk.is_planted()
+    }
+
+    /// Compares this directory, as it is now, with that of `node` at its last handshake.
+    pub(super) fn current_relation(&self, node: &str) -> Option<Relation> {
+        let other = self.state().contacts.last(node).cloned()?;
+        self.relation_to(node, &other)
     }
 
     /// The protocol version with which to dial `node`.

@@ -1,6 +1,7 @@
 //! Opens a data directory, and creates the coordinator of its node.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
 use tokio::sync::mpsc::error::SendError;
@@ -28,8 +29,8 @@ use crate::peer::{Peers, Timing, Transport};
 use crate::replication::coordinator::{Coordinator, Nonces, PLACES};
 use crate::replication::handoff::Hints;
 use crate::replication::layout;
-use crate::replication::replica::{Replica, ReplicaError};
-use crate::replication::version::{Actor, Kind, RECORD_BYTES};
+use crate::replication::replica::{Replica, ReplicaError, StoredSummary, Summarizer};
+use crate::replication::version::{Actor, Kind, RECORD_BYTES, Tag};
 use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::vfs::Vfs;
 use crate::storage::lsm::{Completions, Lsm, Options};
@@ -85,6 +86,7 @@ pub(super) struct Opened {
     pub(super) coordinator: Arc<Coordinator>,
     pub(super) identity: Arc<IdentityFile>,
     pub(super) gate: Arc<Gate>,
+    pub(super) summarizer: Arc<Summarizer>,
 }
 
 /// Reads the records of `engine`, and creates the coordinator of a node that starts with these `settings`.
@@ -100,6 +102,7 @@ pub(super) async fn coordinator(
     let placement = Placement::with(config, &topology).expect("the names were validated");
     let placement = CurrentPlacement::from(Arc::new(placement));
     let me = placement.me().clone();
+    let stored_boot = claim::load(&**engine, layout::BOOT)?;
     if let Some(identity) = &mut settings.found {
         directory::check_files(identity, engine, sync_mode(config))?;
         if seal::has_lost_writes(&config.data, engine) {
@@ -110,9 +113,14 @@ pub(super) async fn coordinator(
         }
     }
     let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
+    // The files of a copy may be from different times.
+    let is_intact =
+        settings.found.as_ref().is_some_and(|it| it.state != State::New && !it.restored);
+    let mut summary =
+        StoredSummary::read(engine, &placement.get(), stored_boot.filter(|_| is_intact));
     let life = incarnation::begin(&**engine, &*clock, random, last_boot).await?;
     // Must come before the directory records a topology that its records do not match.
-    let replica = open_replica(config, engine, &placement, &settings, life).await?;
+    let replica = open_replica(config, engine, &placement, &settings, life, &mut summary).await?;
     let is_confirmed = settings.map.is_some()
         || (settings.found.is_none() && settings.certainty == Certainty::Confirmed);
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
@@ -126,13 +134,16 @@ pub(super) async fn coordinator(
     placement.set_restored(identity.restored);
     let catch_up = directory::catch_up(&identity, config.limits, &placement.get());
     let replica = replica.with_clock(clock.clone()).catching_up(catch_up);
+    replica.set_deadline(Duration::from_millis(config.limits.deadline_ms));
     let is_settled = identity.state == State::Settled;
     let hints =
         Hints::open(engine.clone(), stats.clone(), placement.clone(), &config.limits, is_settled)?;
     // No replica would take these.
     hints.discard(|hint| hint.record.kind() != Kind::of(&placement.home(&hint.key).settings));
+    let view = Arc::new(View::new(me, life.boot, others));
+    view.advance_tag_clock(replica.floor().max(Tag::counter_at(life.boot)));
     let coordinator = Coordinator {
-        view: Arc::new(View::new(me, life.boot, others)),
+        view,
         nonces: Nonces::new(life.boot),
         limits: config.limits,
         replica: Arc::new(replica),
@@ -145,19 +156,24 @@ pub(super) async fn coordinator(
         stats,
         clock,
     };
-    Ok(Opened { coordinator: Arc::new(coordinator), identity: file, gate })
+    let summarizer =
+        Summarizer::start(coordinator.replica.clone(), engine.clone(), &summary, life.boot);
+    Ok(Opened { coordinator: Arc::new(coordinator), identity: file, gate, summarizer })
 }
 
-/// Reads all records, and converts or sets aside those that do not match the keyspaces.
+/// Opens the records, and converts or sets aside those that do not match the keyspaces.
 async fn open_replica(
     config: &Config,
     engine: &Arc<Lsm>,
     placement: &CurrentPlacement,
     settings: &Settings,
     Incarnation { epoch, boot }: Incarnation,
+    summary: &mut StoredSummary,
 ) -> Result<Replica, ReplicaError> {
     let actor = Actor::new(placement.me().clone(), epoch);
-    let open = || Replica::open(engine.clone(), placement.clone(), actor.clone(), RECORD_BYTES);
+    let mut open = || {
+        Replica::open_with(engine.clone(), placement.clone(), actor.clone(), RECORD_BYTES, summary)
+    };
     let is_mismatch = |opened: &Result<_, _>| {
         matches!(opened, Err(ReplicaError::Moved { .. } | ReplicaError::Kind { .. }))
     };

@@ -17,8 +17,9 @@ use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::membership::{Change, Health, Membership, Suspicion};
+use crate::cluster::membership::{Change, Digest, Health, Membership, Rumour, Suspicion};
 use crate::cluster::ring::NodeId;
+use crate::cluster::tag_clock::TagClock;
 use crate::events::Mechanism;
 use crate::peer::Peers;
 use crate::peer::message::{Answer, Ask, Gossip};
@@ -41,6 +42,7 @@ pub struct View {
     /// Whether any member was believed down after the last rumour: every request asks, and usually
     /// none is.
     is_any_down: AtomicBool,
+    tag_clock: Mutex<TagClock>,
 }
 
 impl View {
@@ -48,7 +50,14 @@ impl View {
     pub fn new(me: NodeId, boot: u64, members: impl IntoIterator<Item = NodeId>) -> View {
         let membership = Membership::new(me, boot, members, SUSPECT_AFTER_MS, 0);
         let is_any_down = AtomicBool::new(false);
-        View { start: Instant::now(), membership: Mutex::new(membership), is_any_down }
+        let tag_clock = Mutex::default();
+        View { start: Instant::now(), membership: Mutex::new(membership), is_any_down, tag_clock }
+    }
+
+    /// Sets the cluster's [`TagClock`] forward to `counter`, unless it is past that. Returns its reading.
+    pub(crate) fn advance_tag_clock(&self, counter: u64) -> u64 {
+        let mut clock = self.tag_clock.lock().unwrap_or_else(PoisonError::into_inner);
+        clock.advance(counter, self.start.elapsed())
     }
 
     /// Replaces the members.
@@ -94,27 +103,28 @@ impl View {
 
     /// Takes in the gossip of another node, and returns the rumours that it lacks.
     pub fn answer(&self, gossip: &Gossip) -> Gossip {
-        let digest = wire::digest(&gossip.digest);
+        let digest = wire::digest(gossip.rumours.iter().map(|it| &it.of).chain(&gossip.digest));
         self.hear(gossip);
         let rumours = self.look(|membership| membership.exchange(&digest));
-        Gossip { digest: Vec::new(), rumours: rumours.iter().map(wire::pack).collect() }
+        self.message(&rumours)
+    }
+
+    fn message(&self, rumours: &[Rumour]) -> Gossip {
+        let rumours = rumours.iter().map(wire::pack).collect();
+        Gossip { digest: Vec::new(), rumours, tag_clock: self.advance_tag_clock(0) }
     }
 
     /// Takes in the gossip of another node.
     pub fn hear(&self, gossip: &Gossip) {
         let now = self.now_ms();
+        self.advance_tag_clock(gossip.tag_clock);
         let rumours = gossip.rumours.iter().filter_map(wire::unpack);
         tell(&self.change(|membership| membership.hear(rumours, now)));
     }
 
-    /// All rumours known here, with a digest.
+    /// All rumours known here. They are their own digest.
     fn all(&self) -> Gossip {
-        let (digest, rumours) =
-            self.look(|view| (view.digest(), view.exchange(&wire::digest(&[]))));
-        Gossip {
-            digest: digest.iter().map(|(node, at)| wire::beat(node, *at)).collect(),
-            rumours: rumours.iter().map(wire::pack).collect(),
-        }
+        self.message(&self.look(|membership| membership.exchange(&Digest::new())))
     }
 
     fn tick(&self, random: &mut ChaCha8Rng) -> Vec<NodeId> {
@@ -137,7 +147,7 @@ impl View {
     fn change<T>(&self, change: impl FnOnce(&mut Membership) -> T) -> T {
         self.look(|membership| {
             let changed = change(membership);
-            let is_any_down = membership.members().any(|(_, health)| health == Health::Down);
+            let is_any_down = membership.is_any_down();
             self.is_any_down.store(is_any_down, Ordering::Relaxed);
             changed
         })
@@ -207,7 +217,7 @@ mod tests {
         let beat = |node: &str, counter| Beat { node: node.into(), epoch: 1, counter };
         let hear = |node: &str, suspects: Vec<Beat>| {
             let rumours = vec![WireRumour { of: beat(node, 1), suspects }];
-            view.hear(&Gossip { digest: Vec::new(), rumours });
+            view.hear(&Gossip { digest: Vec::new(), rumours, ..Gossip::default() });
             view.down_among(nodes.iter())
         };
         assert!(hear("n2", vec![beat("n3", 0)]).is_empty(), "one observer is not enough");

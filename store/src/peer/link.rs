@@ -5,47 +5,39 @@
 //! whether the request may have left this node. It runs on the task that owns the socket, so it
 //! must not block. A request is refused at once if there is no connection, or if too many bytes
 //! wait to be sent: queueing for a node that does not answer would only waste the caller's time.
+//! One whose deadline passes before it is sent is dropped.
 //!
 //! ```text
 //! dial -> greet -> carry (send | read | watch) -> broken -> pause -> dial …
 //! ```
 
+mod line;
 mod refusals;
 
-use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bytes::BytesMut;
-use engine::shield::catch_panic;
-use prost::Message;
-use tokio::io::{AsyncReadExt, ReadHalf};
-use tokio::net::TcpStream;
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::time::{sleep, timeout, timeout_at};
-use tokio_util::codec::{Decoder, Framed, FramedParts};
+use tokio::sync::{Mutex, Notify, oneshot, watch};
+use tokio::time::{timeout, timeout_at};
 
 use super::CallError;
-use super::frame::{FrameCodec, HandshakeError, Hello, greet_on, put_frame};
-use super::message::{Answer, Ask, Ping, Request, Response};
+use super::backlog::Fill;
+use super::frame::{Hello, put_frame};
+use super::message::{Answer, Ask, Request};
 use super::outbox::{Outbox, State, Urgency};
-use super::pending::{Pending, Waiter};
+use super::pending::{Call, Pending, Waiter};
+use super::traffic::{Class, answer_bytes};
 use super::vetting::Vetting;
-use crate::bug::Bug;
-use crate::incoming::make_room;
-use crate::mark::Mark;
-use crate::net::{Address, Stream};
+use crate::config::Limits;
+use crate::net::Address;
+use line::Line;
 
+/// A background request that waits for room checks this often whether the clients' backlog has cleared.
+const ROOM_INTERVAL: Duration = Duration::from_millis(50);
 /// The limit of bytes that wait to be sent on one connection; beyond it, requests are refused.
 const WAITING_BYTES: usize = 32 << 20;
-/// For each so many other nodes, a node takes more time to check a connection and to dial again. Otherwise 50 idle
-/// nodes would send each other 30,000 messages a second, and diallers in a hurry could keep them all busy.
-const FEW_NODES: usize = 10;
-/// How many times slower it gets, at most: the other node drops a connection after seconds of silence.
-const SLOWER_MAX: usize = 10;
-/// The longest timeout for a dial in a large cluster.
-const DIAL_MAX: Duration = Duration::from_secs(2);
 
 /// Timeouts and pauses of a link in a cluster of up to 20 nodes. In larger ones, all but `silence` are
 /// longer, because each has many links.
@@ -71,6 +63,10 @@ impl Default for Timing {
 /// The connection of this node to one other. Dropping it closes the connection.
 pub struct Link {
     outbox: Arc<Outbox<Asked>>,
+    /// Held by the background request that is sent next, so that they keep their order.
+    next_in_background: Mutex<()>,
+    /// Notified when a background request has ended.
+    room: Arc<Notify>,
 }
 
 /// State shared by callers and the task that owns the socket.
@@ -103,13 +99,13 @@ impl Link {
         timing: Timing,
         vetting: Vetting,
     ) -> Link {
-        let pending = Pending::new(Instant::now());
+        let pending = no_requests(&hello, &vetting);
         let watcher = Arc::default();
         let asked = Asked { pending, is_connected: false, is_closed: false, watcher };
         let outbox = Arc::new(Outbox::new(asked));
         let line = Line { hello, address, timing, vetting, outbox: outbox.clone() };
         tokio::spawn(line.keep());
-        Link { outbox }
+        Link { outbox, next_in_background: Mutex::default(), room: Arc::default() }
     }
 
     /// Ends the connection, and dials no more.
@@ -134,7 +130,41 @@ impl Link {
         deadline: Instant,
         waiter: Waiter,
     ) -> Result<(), CallError> {
-        put_ask(&self.outbox, ask, haste, deadline, waiter)
+        let class = Class::of(&ask);
+        put_ask(&self.outbox, ask, (class, haste), deadline, waiter)
+    }
+
+    /// How full the link is for clients' requests of this class; `None` without a connection.
+    pub(super) fn fill(&self, class: Class, now: Instant) -> Option<Fill> {
+        let asked = &self.outbox.lock().beside;
+        asked.is_connected.then(|| asked.pending.traffic.fill(class, now))
+    }
+
+    /// [`Link::call`] for work that no client waits for. It first waits until the link has room, and then
+    /// for at most `limit`.
+    pub(super) async fn call_in_background(
+        &self,
+        ask: Ask,
+        limit: Duration,
+    ) -> Result<Answer, CallError> {
+        let turn = self.next_in_background.lock().await;
+        loop {
+            let room = pin!(self.room.notified());
+            if self.outbox.lock().beside.pending.traffic.has_background_room(Instant::now()) {
+                break;
+            }
+            timeout(ROOM_INTERVAL, room).await.ok();
+        }
+        let (sender, answer) = oneshot::channel();
+        let room = self.room.clone();
+        let waiter = Box::new(move |answer| {
+            room.notify_waiters();
+            drop(sender.send(answer));
+        });
+        let deadline = Instant::now() + limit;
+        put_ask(&self.outbox, ask, (Class::Background, Urgency::Now), deadline, waiter)?;
+        drop(turn);
+        receive(answer, deadline).await
     }
 
     /// Sends a request, and waits for the answer until `deadline`. A refusal is returned as an
@@ -142,12 +172,26 @@ impl Link {
     pub async fn call(&self, ask: Ask, deadline: Instant) -> Result<Answer, CallError> {
         let (tell, told) = oneshot::channel();
         self.ask(ask, Urgency::Now, deadline, Box::new(|answer| drop(tell.send(answer))))?;
-        match timeout_at(deadline.into(), told).await {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(_)) => Err(CallError::Lost),
-            Err(_) => Err(CallError::Late),
-        }
+        receive(told, deadline).await
     }
+}
+
+async fn receive(
+    answer: oneshot::Receiver<Result<Answer, CallError>>,
+    deadline: Instant,
+) -> Result<Answer, CallError> {
+    match timeout_at(deadline.into(), answer).await {
+        Ok(Ok(answer)) => answer,
+        Ok(Err(_)) => Err(CallError::Lost),
+        Err(_) => Err(CallError::Late),
+    }
+}
+
+/// The requests of a connection that is opened now.
+fn no_requests(hello: &Hello, vetting: &Vetting) -> Pending {
+    let deadline_ms = Some(hello.deadline_ms).filter(|it| *it > 0);
+    let deadline = Duration::from_millis(deadline_ms.unwrap_or(Limits::default().deadline_ms));
+    Pending::new(deadline, vetting.alarm.clone(), Instant::now())
 }
 
 impl Drop for Link {
@@ -159,11 +203,11 @@ impl Drop for Link {
 fn put_ask(
     outbox: &Outbox<Asked>,
     ask: Ask,
-    haste: Urgency,
+    (class, urgency): (Class, Urgency),
     deadline: Instant,
     waiter: Waiter,
 ) -> Result<(), CallError> {
-    outbox.put(haste, |State { frames, beside, .. }| {
+    outbox.put(urgency, |State { frames, beside, .. }| {
         let now = Instant::now();
         if deadline <= now {
             return Err(CallError::Late);
@@ -174,201 +218,35 @@ fn put_ask(
         if frames.len() >= WAITING_BYTES {
             return Err(CallError::Overloaded);
         }
-        let request = Request { id: beside.pending.next(), ask: Some(ask) };
+        let answer_bytes = answer_bytes(&ask);
+        let mut request =
+            Request { id: beside.pending.next(), ask: Some(ask), ..Request::default() };
+        request.is_background = class == Class::Background;
+        if class.is_of_client() {
+            let millis = |span: Duration| span.as_secs() * 1000 + u64::from(span.subsec_millis());
+            request.sent_ms = millis(now - beside.pending.opened);
+            // Covers the rounding of both times.
+            request.timeout_ms = millis(deadline - now) + 2;
+        }
+        let queued_bytes = frames.len();
         put_frame(&request, frames).map_err(|error| CallError::Refused(error.to_string()))?;
         if !beside.pending.is_due() {
             beside.watcher.notify_one();
         }
-        beside.pending.ask(waiter, deadline, now);
+        let frame_bytes = frames.len() - queued_bytes;
+        beside.pending.ask(Call { waiter, deadline, class, frame_bytes, answer_bytes }, now);
         Ok(())
     })
 }
 
-/// The state of the task that owns the socket.
-struct Line {
-    hello: Hello,
-    address: Address,
-    timing: Timing,
-    vetting: Vetting,
-    outbox: Arc<Outbox<Asked>>,
-}
-
-impl Line {
-    async fn keep(self) {
-        let mut pause = self.timing().pause.0;
-        let mut told = String::new();
-        let (mut duplicates, mut failures) = (0, 0);
-        while !self.is_closed() {
-            let reconnect = self.vetting.reconnect.subscribe();
-            let opened = self.open(failures).await;
-            failures = if opened.is_ok() { 0 } else { failures + 1 };
-            self.end_if_duplicate(opened.as_ref().err(), &mut duplicates);
-            self.vetting.record_handshake(&self.hello.to, opened.as_ref().err());
-            match opened {
-                Ok(frames) => {
-                    tracing::debug!(peer = self.hello.to, "connected");
-                    told.clear();
-                    pause = self.timing().pause.0;
-                    let end = self.carry(frames, reconnect).await;
-                    Mark::PeerDisconnected.hit();
-                    tracing::debug!(peer = self.hello.to, "disconnected: {end}");
-                    if Bug::SuspectedForever.is_planted() {
-                        return;
-                    }
-                }
-                Err(error) => self.tell(&error, &mut told),
-            }
-            sleep(pause).await;
-            pause = (pause * 2).min(self.timing().pause.1);
-        }
-    }
-
-    /// The timing for the present number of nodes.
-    fn timing(&self) -> Timing {
-        let Timing { dial, silence, ping, pause } = self.timing;
-        let slower = (self.vetting.others() / FEW_NODES).clamp(1, SLOWER_MAX) as u32;
-        let pause = (pause.0 * slower, pause.1 * slower);
-        Timing { dial: (dial * slower).min(DIAL_MAX), silence, ping: ping * slower, pause }
-    }
-
-    fn is_closed(&self) -> bool {
-        self.outbox.lock().beside.is_closed
-    }
-
-    async fn open(&self, failures: usize) -> Result<Framed<Stream, FrameCodec>, HandshakeError> {
-        // Outside the timeout, which a slow name server would always exceed.
-        let resolved = self.address.resolve().await?;
-        let transport = &self.vetting.transport;
-        let opened = timeout(self.timing().dial * transport.timeout_factor(), async {
-            let mut hello = Hello { epoch: self.vetting.epoch(), ..self.hello.clone() };
-            let known = (self.vetting.introduce)(&mut hello, self.address.socket);
-            let addresses = if self.address.host.is_some() { resolved } else { known };
-            let stream = TcpStream::connect(addresses[failures % addresses.len()]).await?;
-            let stream = transport.connect(stream, &hello.to).await?;
-            // The other node would take the greeting as proof that this one still runs.
-            if self.is_closed() {
-                return Err(std::io::Error::from(ErrorKind::ConnectionAborted).into());
-            }
-            let check = |welcome: &_| (self.vetting.check_welcome)(&hello.to, welcome);
-            let (frames, born) = greet_on(stream, &hello, check).await?;
-            let is_outdated = (self.vetting.is_outdated)(&self.hello.to, born);
-            if is_outdated { Err(HandshakeError::Outdated) } else { Ok(frames) }
-        });
-        opened.await.unwrap_or_else(|_| Err(std::io::Error::from(ErrorKind::TimedOut).into()))
-    }
-
-    async fn carry(
-        &self,
-        frames: Framed<Stream, FrameCodec>,
-        mut reconnect: watch::Receiver<()>,
-    ) -> String {
-        let FramedParts { io: socket, codec, read_buf, .. } = frames.into_parts();
-        let (reader, writer) = tokio::io::split(socket);
-        {
-            let state = &mut *self.outbox.lock();
-            state.beside.pending = Pending::new(Instant::now());
-            state.beside.is_connected = true;
-        }
-        let end = tokio::select! {
-            error = self.outbox.send(writer, |asked| asked.pending.leave()) => Err(error.into()),
-            end = self.read(reader, codec, read_buf) => end,
-            end = self.watch() => Ok(end),
-            _ = reconnect.changed() => Ok("the handshake is outdated"),
-        };
-        let lost = {
-            let state = &mut *self.outbox.lock();
-            state.frames = BytesMut::new();
-            state.beside.is_connected = false;
-            state.beside.pending.lose()
-        };
-        for (waiter, why) in lost {
-            catch_panic(|| waiter(Err(why)));
-        }
-        end.map_or_else(|error: HandshakeError| error.to_string(), str::to_owned)
-    }
-
-    async fn read(
-        &self,
-        mut socket: ReadHalf<Stream>,
-        mut codec: FrameCodec,
-        mut come: BytesMut,
-    ) -> Result<&'static str, HandshakeError> {
-        loop {
-            // The clock is read once for all frames that arrived together.
-            let now = Instant::now();
-            while let Some(frame) = codec.decode(&mut come)? {
-                let response = Response::decode(frame.freeze())?;
-                let waiter = self.outbox.lock().beside.pending.answer(response.id, now);
-                // Called without the lock, because the callback may send another request.
-                if let Some(waiter) = waiter {
-                    let answer = match response.answer {
-                        Some(Answer::Refused(refused)) => Err(CallError::Refused(refused.error)),
-                        answer => answer.ok_or(CallError::Confused),
-                    };
-                    catch_panic(|| waiter(answer));
-                }
-            }
-            make_room(&mut come);
-            if socket.read_buf(&mut come).await? == 0 {
-                return Ok("the other side closed the connection");
-            }
-        }
-    }
-
-    /// Returns the reason to close the connection: the other node was silent for too long, or the
-    /// link was dropped. Sends pings after some silence, and ends requests whose deadline has
-    /// passed.
-    async fn watch(&self) -> &'static str {
-        let watcher = self.outbox.lock().beside.watcher.clone();
-        let mut pinged = Instant::now();
-        let mut wake_at = pinged;
-        loop {
-            let Timing { silence, ping, .. } = self.timing();
-            let now = Instant::now();
-            let (late, is_due, quiet) = {
-                let Asked { pending, is_closed, .. } = &mut self.outbox.lock().beside;
-                if *is_closed {
-                    return "closed";
-                }
-                // While this node did not run, it could neither send requests nor read answers.
-                let stall = now.saturating_duration_since(wake_at);
-                if stall >= silence / 5 {
-                    pending.discount(stall, now);
-                }
-                if pending.silent(now) >= silence {
-                    return "silent";
-                }
-                (pending.expire(now), pending.is_due(), pending.quiet(now))
-            };
-            for waiter in late {
-                catch_panic(|| waiter(Err(CallError::Late)));
-            }
-            if quiet >= ping && now - pinged >= ping {
-                pinged = now;
-                // A ping is refused only if many bytes wait to be sent, whose answers serve the
-                // same purpose.
-                let ask = Ask::Ping(Ping {});
-                let _ = put_ask(&self.outbox, ask, Urgency::Now, now + ping, Box::new(drop));
-            }
-            let moment = ping.min(silence / 25);
-            if is_due {
-                wake_at = now + moment;
-                sleep(moment).await;
-            } else {
-                // Many links are idle in a large cluster, and this takes most of their time.
-                let rest = ping.saturating_sub(quiet).max(moment);
-                wake_at = now + rest;
-                let _ = timeout(rest, watcher.notified()).await;
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use crate::peer::frame::HandshakeError;
     use bytes::Bytes;
     use tokio::net::TcpListener;
+    use tokio::net::TcpStream;
     use tokio::sync::mpsc;
+    use tokio::time::sleep;
     use tokio_util::sync::CancellationToken;
 
     use super::super::frame::welcome;
@@ -404,7 +282,7 @@ mod tests {
     }
 
     fn read(key: &str) -> Ask {
-        Ask::Read(ReplicaRead { key: Bytes::from(key.to_owned()), known: None, held_for: None })
+        Ask::Read(ReplicaRead { key: Bytes::from(key.to_owned()), ..ReplicaRead::default() })
     }
 
     async fn bind() -> (TcpListener, SocketAddr) {

@@ -12,11 +12,13 @@
 //! applied after later ones. The cost is that a process that connects under another node's name interrupts that
 //! node until it reconnects.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use futures_util::FutureExt;
 use prost::Message;
 use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::{TcpListener, TcpStream};
@@ -28,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::Transport;
+use super::arrivals::Arrivals;
 use super::frame::{FrameCodec, HandshakeError, Hello, put_frame, welcome_on};
 use super::message::{Answer, Ask, Request, Response, TOO_OLD};
 use super::outbox::{Outbox, State, Urgency};
@@ -50,6 +53,8 @@ const HELLO: Duration = Duration::from_secs(2);
 /// Timeout without any message. A dialler pings more than once in two seconds, so after this long it must
 /// be gone.
 const ABANDONED: Duration = Duration::from_secs(5);
+/// The answer to a request that is not executed, because its sender no longer waits.
+const TOO_LATE: &str = "OVERLOADED the deadline passed while the request waited; nothing was done";
 
 /// Handles the requests of other nodes.
 pub trait Handler: Send + Sync + 'static {
@@ -211,11 +216,12 @@ async fn serve<H: Handler>(
     let FramedParts { io: socket, codec, read_buf, .. } = frames.into_parts();
     let (reader, writer) = tokio::io::split(socket);
     let answers = Arc::new(Answers::new(None));
-    let incoming = Incoming { socket: reader, codec, come: read_buf };
+    let incoming =
+        Incoming { socket: reader, codec, come: read_buf, arrivals: Arrivals::default() };
     // Whether the dialler has sent anything since the last check.
     let is_heard = AtomicBool::new(true);
     let end = tokio::select! {
-        error = answers.send(writer, Option::take) => Err(error.into()),
+        error = answers.send(writer, |state, leaving| state.take_all(leaving).take()) => Err(error.into()),
         end = read(incoming, &is_heard, handler.clone(), from, answers.clone(), asks) => end,
         () = abandoned(&is_heard) => Ok(()),
         () = turn.over() => Ok(()),
@@ -238,6 +244,7 @@ struct Incoming {
     socket: ReadHalf<Stream>,
     codec: FrameCodec,
     come: BytesMut,
+    arrivals: Arrivals,
 }
 
 impl Incoming {
@@ -254,7 +261,12 @@ impl Incoming {
     /// Waits for more data; returns false at the end of the connection.
     async fn more(&mut self) -> std::io::Result<bool> {
         make_room(&mut self.come);
-        Ok(self.socket.read_buf(&mut self.come).await? > 0)
+        let mut read = pin!(self.socket.read_buf(&mut self.come));
+        if let Some(bytes) = read.as_mut().now_or_never() {
+            return Ok(bytes? > 0);
+        }
+        self.arrivals.idle();
+        Ok(read.await? > 0)
     }
 }
 
@@ -286,15 +298,22 @@ async fn read<H: Handler>(
             return Err(HandshakeError::Closed);
         }
         handler.expect(&together);
-        for Request { id, ask } in together.drain(..) {
-            if places.available_permits() == 0 {
+        let mut now = Instant::now();
+        for request in together.drain(..) {
+            let must_wait = places.available_permits() == 0;
+            if must_wait {
                 // All permits may belong to writes for which no commit has been started.
                 handler.lead();
             }
             let place =
                 places.clone().acquire_owned().await.expect("the semaphore is never closed");
-            let asker = Asker { id, answers: answers.clone(), place };
-            match ask {
+            if must_wait {
+                now = Instant::now();
+            }
+            let asker = Asker { id: request.id, answers: answers.clone(), place };
+            let is_late = incoming.arrivals.is_late(&request, now);
+            match request.ask {
+                _ if is_late => asker.tell(Answer::refused(TOO_LATE)),
                 Some(Ask::Ping(_)) => asker.tell(Answer::Done(super::message::Done {})),
                 None => {
                     asker.tell(Answer::refused(TOO_OLD));
@@ -373,9 +392,9 @@ mod tests {
         frames.set_backpressure_boundary(1 << 20);
         let count = 2 * UNDER_WAY as u64 + TOGETHER as u64 / 2;
         for id in 0..count {
-            let read = ReplicaRead { key: "k".into(), known: None, held_for: None };
+            let read = ReplicaRead { key: "k".into(), ..ReplicaRead::default() };
             let ask = if id % 100 == 99 { Ask::Ping(Ping {}) } else { Ask::Read(read) };
-            let request = Request { id, ask: Some(ask) };
+            let request = Request { id, ask: Some(ask), ..Request::default() };
             frames.feed(request).await.unwrap();
         }
         SinkExt::<Request>::flush(&mut frames).await.unwrap();

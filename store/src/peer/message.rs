@@ -35,6 +35,15 @@ pub struct Request {
         tags = "2, 3, 4, 5, 6, 7, 8, 9, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30"
     )]
     pub ask: Option<Ask>,
+    /// Whether it yields to the requests of clients.
+    #[prost(bool, tag = "13")]
+    pub is_background: bool,
+    /// When it was queued, in milliseconds since the connection was opened; only with a timeout.
+    #[prost(uint64, tag = "14")]
+    pub sent_ms: u64,
+    /// For how long after that a client waits for the answer; 0 if it must be executed however late.
+    #[prost(uint64, tag = "15")]
+    pub timeout_ms: u64,
 }
 
 /// An answer, with the number of its request.
@@ -182,6 +191,9 @@ pub struct ReplicaRead {
     /// If present, the node returns its hints for this owner instead of its own copy.
     #[prost(string, optional, tag = "3")]
     pub held_for: Option<String>,
+    /// For [`Ask::Fetch`]: the asking node's record with empty values. An older record is left out.
+    #[prost(bytes = "bytes", optional, tag = "4")]
+    pub outline: Option<Bytes>,
 }
 
 /// See [`Ask::Write`].
@@ -197,6 +209,9 @@ pub struct ReplicaWrite {
     /// its own copy.
     #[prost(string, optional, tag = "3")]
     pub held_for: Option<String>,
+    /// For [`Ask::Mend`]: see [`TreeChildren::may_defer`].
+    #[prost(bool, tag = "4")]
+    pub may_defer: bool,
 }
 
 /// See [`Ask::Roots`].
@@ -215,6 +230,9 @@ pub struct TreeChildren {
     /// The positions of the tree nodes in their level, from 0.
     #[prost(uint32, repeated, tag = "3")]
     pub indices: Vec<u32>,
+    /// Whether the exchange may be refused while another source repairs the node.
+    #[prost(bool, tag = "4")]
+    pub may_defer: bool,
 }
 
 /// See [`Ask::List`].
@@ -229,6 +247,9 @@ pub struct TreeList {
     /// List only keys after this one; absent for all.
     #[prost(bytes = "bytes", optional, tag = "3")]
     pub after: Option<Bytes>,
+    /// Whether the exchange may be refused while another source repairs the node.
+    #[prost(bool, tag = "4")]
+    pub may_defer: bool,
 }
 
 /// See [`Ask::Settle`].
@@ -373,15 +394,17 @@ mod tests {
 
     #[test]
     fn the_wire_is_the_same_in_every_release() {
-        let write = ReplicaWrite { key: "k".into(), record: "r".into(), held_for: None };
-        let request = Request { id: 1, ask: Some(Ask::Write(write)) };
+        let write =
+            ReplicaWrite { key: "k".into(), record: "r".into(), held_for: None, may_defer: false };
+        let request = Request { id: 1, ask: Some(Ask::Write(write)), ..Request::default() };
         assert_eq!(
             hex(&request),
             "0801\
                                    22060a016b120172"
         );
-        let mend = ReplicaWrite { key: "k".into(), record: "r".into(), held_for: None };
-        let request = Request { id: 1, ask: Some(Ask::Mend(mend)) };
+        let mend =
+            ReplicaWrite { key: "k".into(), record: "r".into(), held_for: None, may_defer: false };
+        let request = Request { id: 1, ask: Some(Ask::Mend(mend)), ..Request::default() };
         assert_eq!(hex(&request), "0801aa01060a016b120172");
         let response = Response { id: 1, answer: Some(Answer::Done(Done {})) };
         assert_eq!(hex(&response), "08011200");
@@ -391,6 +414,9 @@ mod tests {
     #[test]
     fn what_only_a_newer_node_asks_is_seen_to_be_unknown() {
         let unknown = [0x08, 0x01, 0xfa, 0x01, 0x00];
-        assert_eq!(Request::decode(&unknown[..]), Ok(Request { id: 1, ask: None }));
+        assert_eq!(
+            Request::decode(&unknown[..]),
+            Ok(Request { id: 1, ask: None, ..Request::default() })
+        );
     }
 }

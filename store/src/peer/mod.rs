@@ -19,6 +19,9 @@
 //! proportion to the cluster size; otherwise the connections of 50 nodes would keep two cores busy.
 //! A stall of this node, such as a pause of its process, does not count as silence of the other.
 
+mod arrivals;
+#[doc(hidden)]
+pub mod backlog;
 mod ballots;
 mod call_error;
 mod copies;
@@ -33,6 +36,8 @@ mod outbox;
 mod peers;
 mod pending;
 mod status;
+#[doc(hidden)]
+pub mod traffic;
 mod transport;
 mod turn;
 mod update;

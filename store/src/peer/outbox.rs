@@ -48,6 +48,14 @@ pub(super) struct State<T> {
     pub(super) beside: T,
 }
 
+impl<T> State<T> {
+    /// Moves all frames to `leaving`, which must be empty. Returns the callers' state.
+    pub(super) fn take_all(&mut self, leaving: &mut BytesMut) -> &mut T {
+        mem::swap(&mut self.frames, leaving);
+        &mut self.beside
+    }
+}
+
 impl<T> Outbox<T> {
     pub(super) fn new(beside: T) -> Outbox<T> {
         let state = State { frames: BytesMut::new(), is_urgent: false, beside };
@@ -78,12 +86,12 @@ impl<T> Outbox<T> {
         done
     }
 
-    /// Sends frames until the connection breaks. Calls `taken` with the callers' state whenever it
-    /// takes frames from the buffer, and drops the result after those frames were sent.
+    /// Sends frames until the connection breaks. `take` moves the next ones to an empty buffer, and its
+    /// result is dropped after they were sent.
     pub(super) async fn send<R>(
         &self,
         mut socket: impl AsyncWrite + Unpin,
-        taken: impl Fn(&mut T) -> R,
+        take: impl Fn(&mut State<T>, &mut BytesMut) -> R,
     ) -> std::io::Error {
         let mut leaving = BytesMut::new();
         loop {
@@ -104,9 +112,12 @@ impl<T> Outbox<T> {
             tokio::task::yield_now().await;
             let with_them = {
                 let state = &mut *self.lock();
-                state.is_urgent = false;
-                mem::swap(&mut state.frames, &mut leaving);
-                taken(&mut state.beside)
+                let with_them = take(state, &mut leaving);
+                state.is_urgent = !state.frames.is_empty();
+                if state.is_urgent {
+                    self.filled.notify_one();
+                }
+                with_them
             };
             if let Err(error) = socket.write_all(&leaving).await {
                 return error;
@@ -153,7 +164,7 @@ mod tests {
             }
         };
         tokio::select! {
-            error = outbox.send(ours, |written| assert_eq!(mem::take(written), 3)) => panic!("{error}"),
+            error = outbox.send(ours, |state, leaving| assert_eq!(mem::take(state.take_all(leaving)), 3)) => panic!("{error}"),
             () = talk => {}
         }
     }
@@ -180,7 +191,7 @@ mod tests {
             }
         };
         tokio::select! {
-            error = outbox.send(ours, |()| ()) => panic!("{error}"),
+            error = outbox.send(ours, |state, leaving| *state.take_all(leaving)) => panic!("{error}"),
             () = receive => panic!("the connection stays open"),
             () = make => {}
         }
@@ -206,7 +217,11 @@ mod tests {
         let (ours, theirs) = tokio::io::duplex(64);
         drop(theirs);
         outbox.put(Urgency::Now, |state| state.frames.extend_from_slice(b"a"));
-        let ended = timeout(Duration::from_secs(10), outbox.send(ours, |()| ())).await;
+        let ended = timeout(
+            Duration::from_secs(10),
+            outbox.send(ours, |state, leaving| *state.take_all(leaving)),
+        )
+        .await;
         assert_eq!(ended.map(|error| error.kind()), Ok(std::io::ErrorKind::BrokenPipe));
     }
 }

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
+use super::backlog::Fill;
 use super::frame::Hello;
 use super::message::{Answer, Ask};
+use super::traffic::Class;
 use super::vetting::{CheckWelcome, Introduce, IsOutdated, Vetting};
 use super::{CallError, Link, Timing, Transport, Urgency, Waiter};
 use crate::cluster::ring::{NameError, NodeId};
@@ -142,7 +144,7 @@ impl Peers {
 
     /// Whether a node of this name is another member.
     pub fn has(&self, name: &str) -> bool {
-        self.links.load().keys().any(|node| node.as_str() == name)
+        NodeId::new(name).is_ok_and(|node| self.links.load().contains_key(&node))
     }
 
     /// Returns once another member has refused this node's data directory for good, with the
@@ -181,6 +183,27 @@ impl Peers {
     /// Whether there is a connection to `node`, as far as is known.
     pub fn is_connected(&self, node: &NodeId) -> bool {
         self.links.load().get(node).is_some_and(|it| it.link.is_connected())
+    }
+
+    /// Whether a link may be full. This is far cheaper than [`Peers::fill`].
+    pub(crate) fn may_be_full(&self) -> bool {
+        self.vetting.alarm.is_raised()
+    }
+
+    /// How full the link to `node` is for clients' requests of this class; `None` without a connection.
+    pub(crate) fn fill(&self, node: &NodeId, class: Class, now: Instant) -> Option<Fill> {
+        self.links.load().get(node)?.link.fill(class, now)
+    }
+
+    /// [`Peers::call`] for work that yields to clients. `limit` counts from when the link has room.
+    pub(crate) async fn call_in_background(
+        &self,
+        node: &NodeId,
+        ask: Ask,
+        limit: Duration,
+    ) -> Result<Answer, CallError> {
+        let connected = self.links.load().get(node).cloned();
+        connected.ok_or(CallError::NotConnected)?.link.call_in_background(ask, limit).await
     }
 
     /// Sends a request to `node`; see [`Link::ask`].

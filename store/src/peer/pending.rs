@@ -4,79 +4,164 @@
 //! first request after it, because an unused connection is not dead. Time is an argument.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::{Buf, BytesMut};
+
 use super::CallError;
+use super::backlog::Alarm;
 use super::message::Answer;
+use super::traffic::{Class, Sent, Traffic};
 use crate::bug::Bug;
+
+/// A packet ends with the frame that brings it to this size. Later frames can still be dropped.
+const PACKET_BYTES: usize = 256 << 10;
 
 /// A callback that gets the result of a request, once.
 pub type Waiter = Box<dyn FnOnce(Result<Answer, CallError>) + Send>;
 
+/// A request whose frame is queued.
+pub(super) struct Call {
+    pub(super) waiter: Waiter,
+    pub(super) deadline: Instant,
+    pub(super) class: Class,
+    pub(super) frame_bytes: usize,
+    /// The expected size of the answer, if that is large.
+    pub(super) answer_bytes: usize,
+}
+
+/// A request since it was queued.
+struct Entry {
+    /// `None` after its result was delivered.
+    waiter: Option<Waiter>,
+    deadline: Instant,
+    frame_bytes: usize,
+    /// `None` once it no longer loads the link, which may be after its caller has given up.
+    sent: Option<Sent>,
+}
+
 /// The open requests of one connection.
 pub(super) struct Pending {
-    /// The callback and the deadline of each request, in the order of their numbers; `None` after
-    /// its result was delivered. A deque with gaps is enough, because most answers belong to one of
-    /// the first entries. Invariant: the first entry is no gap, so the length is the number of
-    /// requests since the oldest open one.
-    waiters: VecDeque<Option<(Instant, Waiter)>>,
+    /// The requests in the order of their numbers. A deque is enough, because most answers belong to one
+    /// of the first entries. Invariant: the first entry is open, or its frame is still queued.
+    entries: VecDeque<Entry>,
     /// The number of the first entry.
     first: u64,
     /// The number of the first request that was not sent yet.
     unsent: u64,
+    /// The number of entries with a waiter.
+    waiters: usize,
+    pub(super) opened: Instant,
     heard: Instant,
     /// Since when an answer is due.
     owed: Option<Instant>,
+    pub(super) traffic: Traffic,
+    alarm: Arc<Alarm>,
 }
 
 impl Pending {
-    pub(super) fn new(now: Instant) -> Pending {
-        Pending { waiters: VecDeque::new(), first: 1, unsent: 1, heard: now, owed: None }
+    /// `deadline` is the timeout of a client's request.
+    pub(super) fn new(deadline: Duration, alarm: Arc<Alarm>, now: Instant) -> Pending {
+        Pending {
+            entries: VecDeque::new(),
+            first: 1,
+            unsent: 1,
+            waiters: 0,
+            opened: now,
+            heard: now,
+            owed: None,
+            traffic: Traffic::new(deadline, now),
+            alarm,
+        }
     }
 
-    /// Adds a request that waits until `deadline`; returns its number, which the answer will carry.
-    pub(super) fn ask(&mut self, waiter: Waiter, deadline: Instant, now: Instant) -> u64 {
+    /// Adds a request; returns its number, which the answer will carry.
+    pub(super) fn ask(&mut self, call: Call, now: Instant) -> u64 {
         let id = self.next();
-        self.waiters.push_back(Some((deadline, waiter)));
+        let Call { waiter, deadline, class, frame_bytes, answer_bytes } = call;
+        let sent = Some(self.traffic.enter(class, frame_bytes + answer_bytes, now));
+        self.alarm.raise(self.traffic.may_be_full_until(class, now));
+        self.entries.push_back(Entry { waiter: Some(waiter), deadline, frame_bytes, sent });
+        self.waiters += 1;
         self.owed.get_or_insert(now);
         id
     }
 
     /// The number of the next request.
     pub(super) fn next(&self) -> u64 {
-        self.first + self.waiters.len() as u64
+        self.first + self.entries.len() as u64
     }
 
-    /// Notes that all requests so far have been sent.
-    pub(super) fn leave(&mut self) {
-        self.unsent = self.next();
+    /// Moves the next of the queued `frames` to the empty `packet`, and drops those whose caller has given up.
+    pub(super) fn take_packet(&mut self, frames: &mut BytesMut, packet: &mut BytesMut) {
+        let sent = (self.unsent - self.first) as usize;
+        let are_all_awaited = || self.entries.range(sent..).all(|it| it.waiter.is_some());
+        if frames.len() <= PACKET_BYTES && are_all_awaited() {
+            std::mem::swap(frames, packet);
+            self.unsent = self.next();
+            return;
+        }
+        for entry in self.entries.range_mut(sent..) {
+            if packet.len() >= PACKET_BYTES {
+                break;
+            }
+            if entry.waiter.is_some() {
+                packet.extend_from_slice(&frames[..entry.frame_bytes]);
+            } else if let Some(sent) = entry.sent.take() {
+                self.traffic.dropped(sent);
+            }
+            frames.advance(entry.frame_bytes);
+            self.unsent += 1;
+        }
+        if frames.is_empty() {
+            *frames = BytesMut::new();
+        }
+        self.close_up();
+        // The other node owes no answer to a dropped request.
+        self.owed.take_if(|_| self.entries.is_empty());
     }
 
-    /// Notes an answer; returns the callback of its request, unless the deadline has passed.
+    /// Notes an answer. Returns the callback of its request, unless the deadline has passed.
     pub(super) fn answer(&mut self, id: u64, now: Instant) -> Option<Waiter> {
         self.heard = now;
         let place = id.checked_sub(self.first).and_then(|place| usize::try_from(place).ok());
-        let mut waiter = place.and_then(|place| self.waiters.get_mut(place)?.take());
-        if Bug::ReplyOfAnother.is_planted() && waiter.is_none() {
-            waiter = self.waiters.iter_mut().find_map(Option::take);
+        let mut waiter = None;
+        if let Some(entry) = place.and_then(|place| self.entries.get_mut(place)) {
+            waiter = entry.waiter.take();
+            if let Some(sent) = entry.sent.take() {
+                self.traffic.answered(sent, now);
+                self.alarm.raise(self.traffic.may_be_full_until(sent.class(), now));
+            }
         }
+        if Bug::ReplyOfAnother.is_planted() && waiter.is_none() {
+            waiter = self.entries.iter_mut().find_map(|it| it.waiter.take());
+        }
+        self.waiters -= usize::from(waiter.is_some());
         self.close_up();
-        self.owed = (!self.waiters.is_empty()).then_some(now);
-        waiter.map(|(_, waiter)| waiter)
+        self.owed = (self.waiters > 0).then_some(now);
+        waiter
     }
 
-    /// Removes the requests whose deadline has passed, and returns their callbacks.
+    /// Ends the requests whose deadline has passed, and returns their callbacks.
     pub(super) fn expire(&mut self, now: Instant) -> Vec<Waiter> {
-        let is_late = |(deadline, _): &mut (Instant, Waiter)| *deadline <= now;
-        let late = self.waiters.iter_mut().filter_map(|waiter| waiter.take_if(is_late));
-        let late = late.map(|(_, waiter)| waiter).collect();
+        let mut late = Vec::new();
+        for entry in self.entries.iter_mut().filter(|it| it.deadline <= now) {
+            late.extend(entry.waiter.take());
+            if let Some(sent) = entry.sent.take_if(|sent| self.traffic.is_overdue(sent, now)) {
+                self.traffic.timed_out(sent, now);
+                self.alarm.raise(self.traffic.may_be_full_until(sent.class(), now));
+            }
+        }
+        self.waiters -= late.len();
         self.close_up();
         late
     }
 
-    /// Removes the gaps before the first open request.
+    /// Removes the entries before the first open request.
     fn close_up(&mut self) {
-        while self.waiters.pop_front_if(|waiter| waiter.is_none()).is_some() {
+        let is_over = |entry: &mut Entry| entry.waiter.is_none() && entry.sent.is_none();
+        while self.first < self.unsent && self.entries.pop_front_if(is_over).is_some() {
             self.first += 1;
         }
     }
@@ -107,8 +192,10 @@ impl Pending {
         let (ids, unsent) = (self.first.., self.unsent);
         let unsent = if Bug::LastSentIsUnsent.is_planted() { unsent - 1 } else { unsent };
         self.first = self.next();
-        let waiters = std::mem::take(&mut self.waiters).into_iter().zip(ids);
-        let waiters = waiters.filter_map(|(waiter, id)| Some((waiter?.1, id)));
+        self.unsent = self.first;
+        self.waiters = 0;
+        let entries = std::mem::take(&mut self.entries).into_iter().zip(ids);
+        let waiters = entries.filter_map(|(entry, id)| Some((entry.waiter?, id)));
         let why = |id| if id < unsent { CallError::Lost } else { CallError::NotConnected };
         waiters.map(|(waiter, id)| (waiter, why(id))).collect()
     }
@@ -116,7 +203,7 @@ impl Pending {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
+    use std::sync::Mutex;
 
     use super::*;
 
@@ -127,9 +214,18 @@ mod tests {
     #[test]
     fn an_idle_connection_is_not_silent() {
         let start = Instant::now();
-        let pending = Pending::new(start);
+        let pending = connection(start);
         assert_eq!(pending.silent(start + ms(9000)), ms(0));
         assert_eq!(pending.quiet(start + ms(9000)), ms(9000));
+    }
+
+    fn connection(now: Instant) -> Pending {
+        Pending::new(ms(1000), Arc::default(), now)
+    }
+
+    /// A request of one byte.
+    fn call(waiter: Waiter, deadline: Instant) -> Call {
+        Call { waiter, deadline, class: Class::Write, frame_bytes: 1, answer_bytes: 0 }
     }
 
     fn nobody() -> Waiter {
@@ -137,10 +233,26 @@ mod tests {
     }
 
     #[test]
+    fn a_request_is_not_sent_after_its_deadline() {
+        let start = Instant::now();
+        let mut pending = connection(start);
+        for wait in [100, 9000, 100, 9000] {
+            pending.ask(call(nobody(), start + ms(wait)), start);
+        }
+        assert_eq!(pending.expire(start + ms(100)).len(), 2);
+        let mut frames = BytesMut::from("abcd");
+        let mut packet = BytesMut::new();
+        pending.take_packet(&mut frames, &mut packet);
+        assert_eq!((&packet[..], frames.len()), (&b"bd"[..], 0));
+        assert!([2, 4].into_iter().all(|id| pending.answer(id, start + ms(200)).is_some()));
+        assert!(pending.entries.is_empty() && !pending.is_due());
+    }
+
+    #[test]
     fn a_stall_only_delays_the_silence() {
         let start = Instant::now();
-        let mut pending = Pending::new(start);
-        pending.ask(nobody(), start + ms(9000), start);
+        let mut pending = connection(start);
+        pending.ask(call(nobody(), start + ms(9000)), start);
         pending.discount(ms(600), start + ms(700));
         assert_eq!(pending.silent(start + ms(800)), ms(200));
         pending.discount(ms(5000), start + ms(900));
@@ -150,9 +262,9 @@ mod tests {
     #[test]
     fn silence_runs_from_the_first_ask_unanswered_or_the_last_answer() {
         let start = Instant::now();
-        let mut pending = Pending::new(start);
-        let first = pending.ask(nobody(), start + ms(9000), start + ms(1000));
-        pending.ask(nobody(), start + ms(9000), start + ms(1200));
+        let mut pending = connection(start);
+        let first = pending.ask(call(nobody(), start + ms(9000)), start + ms(1000));
+        pending.ask(call(nobody(), start + ms(9000)), start + ms(1200));
         assert_eq!(pending.silent(start + ms(1300)), ms(300));
         assert!(pending.answer(first, start + ms(1300)).is_some());
         assert_eq!(pending.silent(start + ms(1400)), ms(100), "the second answer is still due");
@@ -163,8 +275,9 @@ mod tests {
     #[test]
     fn a_caller_that_waited_long_enough_does_not_excuse_the_other_side() {
         let start = Instant::now();
-        let mut pending = Pending::new(start);
-        let [early, late] = [100, 200].map(|wait| pending.ask(nobody(), start + ms(wait), start));
+        let mut pending = connection(start);
+        let [early, late] =
+            [100, 200].map(|wait| pending.ask(call(nobody(), start + ms(wait)), start));
         assert_eq!(pending.expire(start + ms(99)).len(), 0);
         assert_eq!(pending.expire(start + ms(100)).len(), 1);
         assert_eq!(pending.silent(start + ms(600)), ms(600));
@@ -178,12 +291,12 @@ mod tests {
     #[test]
     fn answers_find_their_asks_in_any_order_and_what_nobody_asked_finds_nobody() {
         let start = Instant::now();
-        let mut pending = Pending::new(start);
+        let mut pending = connection(start);
         let told = Arc::new(Mutex::new(Vec::new()));
         let ask = |pending: &mut Pending, number: u64| {
             let told = told.clone();
             let waiter = Box::new(move |_| told.lock().unwrap().push(number));
-            assert_eq!(pending.ask(waiter, start + ms(9000), start), number);
+            assert_eq!(pending.ask(call(waiter, start + ms(9000)), start), number);
         };
         (1..=5).for_each(|number| ask(&mut pending, number));
         let order = [3, 1, 5, 2];
@@ -204,11 +317,11 @@ mod tests {
     #[test]
     fn losing_the_connection_concerns_everybody_once() {
         let now = Instant::now();
-        let mut pending = Pending::new(now);
+        let mut pending = connection(now);
         let ids = [(); 4].map(|()| {
-            let id = pending.ask(nobody(), now, now);
+            let id = pending.ask(call(nobody(), now), now);
             if id == 3 {
-                pending.leave();
+                pending.take_packet(&mut BytesMut::from("abc"), &mut BytesMut::new());
             }
             id
         });

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
 use super::Transport;
+use super::backlog::Alarm;
 use super::frame::{HandshakeError, Hello, NOT_A_MEMBER, Welcome};
 
 /// Adds the current state of this node to a handshake. Returns the addresses at which to look for the
@@ -34,6 +35,8 @@ pub(super) struct Vetting {
     pub(super) reconnect: watch::Sender<()>,
     /// Checks the certificate of the other node.
     pub(super) transport: Transport,
+    /// Raised while one of the links may be full.
+    pub(super) alarm: Arc<Alarm>,
     /// The members that have refused this node's directory.
     refused_by: Arc<Mutex<BTreeSet<String>>>,
     /// The listed nodes whose last answer was that this node is not a member.
@@ -58,6 +61,7 @@ impl Vetting {
             check_welcome: Arc::new(|_, welcome| welcome.refusal()),
             reconnect: watch::Sender::default(),
             transport: Transport::default(),
+            alarm: Arc::default(),
             refused_by: Arc::default(),
             denied_by: watch::Sender::default(),
             others,

@@ -1,13 +1,15 @@
 //! Hinted handoff: stores hints durably, and replays them to their owners.
 //!
-//! [`HintQueue`] decides which hints are kept and in which order; this module stores and sends
+//! [`HintQueue`](super::hint::HintQueue) decides which hints are kept and in which order; this module stores and sends
 //! them. The engine makes batches durable in order, so a hint is never removed before it was
 //! stored. After a restart, the queue is loaded from disk.
 
+mod kept;
 mod replay;
 mod stored;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -21,18 +23,24 @@ use crate::config::Limits;
 use crate::events::Mechanism;
 use crate::mark::Mark;
 use crate::metrics::stats::Stats;
-use crate::replication::hint::{Acknowledged, Hint, HintId, HintQueue};
+use crate::replication::hint::{Acknowledged, Hint, HintId};
 use crate::replication::layout;
 use crate::replication::version::{RECORD_BYTES, Record, SiblingLimit};
-use crate::storage::engine::{Batch, Done, Engine, EngineError};
+use crate::storage::engine::{Batch, Done, Engine, EngineError, Refused};
 
+use kept::Kept;
 pub use replay::run;
 use stored::encode;
 pub(crate) use stored::hint_parts;
 pub use stored::{address, readdress};
 
-/// The number of hints taken from the queue at once.
+/// The number and the size of the hints that are read at once.
 const ROUND: usize = 512;
+const ROUND_BYTES: usize = 1 << 20;
+/// The memory that a hint takes in the engine's memtable, beyond its key and record.
+const MEMTABLE_ENTRY_BYTES: usize = 180;
+/// Hints may take a quarter of `hint-bytes` in the memtable, and at least this.
+const UNFLUSHED_BYTES_MIN: usize = 4 << 20;
 /// The size limit for hints, in bytes, with the planted bug [`Bug::HintsOverflow`].
 const OVERFLOW_BYTES: usize = 500;
 
@@ -59,6 +67,9 @@ pub struct Hints {
     /// The age at which a hint is dropped.
     age: Duration,
     placement: CurrentPlacement,
+    /// The memory of the hints that were stored since the engine was last asked to flush, and its limit.
+    unflushed_bytes: AtomicUsize,
+    unflushed_bytes_max: usize,
     // A blocking lock, held for a decision and a hand-over to the engine, never across an await.
     // The engine's completion callbacks take it too.
     kept: Arc<Mutex<Kept>>,
@@ -74,16 +85,6 @@ struct Leaving {
     refused: Vec<Bytes>,
 }
 
-struct Kept {
-    queue: HintQueue,
-    /// The storage key of each hint.
-    stored: HashMap<HintId, Bytes>,
-    /// Entries found on disk at the start and not loaded, because they were unreadable or too many.
-    strange: Vec<Bytes>,
-    /// The number of the next hint on disk; it rises over restarts, so that hints keep their order.
-    sequence: u64,
-}
-
 impl Hints {
     /// Loads the hints stored in `engine`, in the order in which they were taken. `is_settled`:
     /// every acknowledged write has its copies on current replicas.
@@ -96,12 +97,18 @@ impl Hints {
     ) -> Result<Hints, EngineError> {
         let placement = placement.into();
         let room = if Bug::HintsOverflow.is_planted() { OVERFLOW_BYTES } else { limits.hint_bytes };
-        let mut kept = Kept::load(&*engine, &placement.get(), HintQueue::new(room), is_settled)?;
-        let age = Duration::from_millis(limits.hint_age_ms);
-        let refused = std::mem::take(&mut kept.strange);
-        let leaving = Arc::new(Mutex::new(Leaving { under_way: 0, refused }));
-        let (start, kept) = (Instant::now(), Arc::new(Mutex::new(kept)));
-        Ok(Hints { engine, stats, leaving, start, age, placement, kept })
+        let (kept, refused) = Kept::load(&*engine, &placement.get(), room, is_settled)?;
+        Ok(Hints {
+            engine,
+            stats,
+            leaving: Arc::new(Mutex::new(Leaving { under_way: 0, refused })),
+            start: Instant::now(),
+            age: Duration::from_millis(limits.hint_age_ms),
+            placement,
+            unflushed_bytes: AtomicUsize::new(0),
+            unflushed_bytes_max: (room / 4).max(UNFLUSHED_BYTES_MIN),
+            kept: Arc::new(Mutex::new(kept)),
+        })
     }
 
     /// Stores `record` as a hint for `owner`, if there is room.
@@ -143,23 +150,28 @@ impl Hints {
 
     /// The join of the durable hints of `key` for `owner`; `None` if there are none.
     pub fn held(&self, owner: &NodeId, key: &Bytes) -> Option<Record> {
-        self.lock().queue.held(owner, key)
+        self.try_held(owner, key).inspect_err(|why| tracing::error!("{why}")).ok()?
+    }
+
+    /// [`Hints::held`] for a read that a quorum counts, which must not miss an unreadable hint.
+    pub(crate) fn try_held(&self, owner: &NodeId, key: &[u8]) -> Result<Option<Record>, String> {
+        let held = self.lock().held(&*self.engine, owner, key);
+        held.map_err(|why| format!("ERR failed to read a hint for {owner}: {why}"))
     }
 
     /// Returns whether there was room, or no need for the hint; only then is `told` called.
     fn put(&self, owner: &NodeId, key: &Bytes, record: &Record, told: Done) -> bool {
+        let placement = self.placement.get();
         let hint = Hint { owner: owner.clone(), key: key.clone(), record: record.clone() };
-        let Some((hint, heirs)) = address(&self.placement.get(), hint) else {
+        let Some((hint, heirs)) = address(&placement, hint) else {
             told(Ok(()));
             return true;
         };
-        let (value, now, owner) = (encode(&hint), self.start.elapsed(), hint.owner.clone());
+        let value = encode(&hint);
+        let Hint { owner, .. } = hint;
         let mut kept = self.lock();
-        let taken = match heirs {
-            Some(heirs) => kept.queue.take_copy(hint, heirs, now),
-            None => kept.queue.take(hint, now),
-        };
-        let Some(id) = taken else {
+        let taken = kept.take((&owner, heirs), placement.locate(key), &value, self.start.elapsed());
+        let Some((id, sequence)) = taken else {
             Mark::HintOverflow.hit();
             self.stats.hints_dropped.add();
             return false;
@@ -167,33 +179,49 @@ impl Hints {
         Mark::HintTaken.hit();
         Mechanism::HintStored.record(key, Some(&owner));
         self.stats.hints_taken.add();
-        let stored = layout::hint(owner.as_str(), kept.sequence);
-        kept.sequence += 1;
-        kept.stored.insert(id, stored.clone());
-        let queue = self.kept.clone();
-        let told = Box::new(move |result: Result<(), EngineError>| {
-            // A refusal calls this at once, while the lock is held.
+        self.limit_unflushed(value.len());
+        let entries = vec![(layout::hint(owner.as_str(), sequence), Some(value))];
+        let (shared, stats) = (self.kept.clone(), self.stats.clone());
+        let landed = Box::new(move |result: Result<(), EngineError>| {
+            let mut kept = lock(&shared);
+            kept.in_flight.remove(&sequence);
             if result.is_ok() {
-                lock(&queue).queue.confirm(&owner, id);
+                kept.queue.confirm(&owner, id);
+            } else {
+                kept.queue.discard_one(&owner, id);
+                stats.hints_dropped.add();
             }
+            drop(kept);
             told(result);
         });
-        self.engine.write(Batch { entries: vec![(stored, Some(value))] }, told);
+        let queued = self.engine.leave(Batch { entries }, landed);
+        drop(kept);
+        match queued {
+            Ok(()) => self.engine.wake(),
+            Err(Refused { why, done }) => done(Err(why)),
+        }
         true
+    }
+
+    /// Keeps hints from filling the memtable: they are not read before their owner returns.
+    fn limit_unflushed(&self, stored_bytes: usize) {
+        let bytes = stored_bytes + MEMTABLE_ENTRY_BYTES;
+        if self.unflushed_bytes.fetch_add(bytes, Relaxed) >= self.unflushed_bytes_max {
+            self.unflushed_bytes.store(0, Relaxed);
+            self.engine.flush_soon();
+        }
     }
 
     /// Addresses all hints anew after the replicas of keys have changed.
     pub fn readdress(&self) {
-        let placement = self.placement.get();
-        self.lock().queue.readdress(|hint| readdress(&placement, hint, false));
+        self.lock().readdress(&self.placement.get());
     }
 
     /// Drops the hints that are `unwanted`.
     pub(crate) fn discard(&self, unwanted: impl Fn(&Hint) -> bool) {
         let mut kept = self.lock();
-        let Kept { queue, stored, .. } = &mut *kept;
-        for id in queue.discard(unwanted) {
-            self.remove(stored.remove(&id).expect("every queued hint has a storage key"));
+        for place in kept.discard(&*self.engine, unwanted) {
+            self.remove(place);
         }
     }
 
@@ -201,17 +229,16 @@ impl Hints {
     pub fn expire(&self) {
         let Some(then) = self.start.elapsed().checked_sub(self.age) else { return };
         let mut kept = self.lock();
-        let expired = kept.queue.expire(then);
+        let expired = kept.queue.take_expired(then);
         if !expired.is_empty() {
             tracing::warn!(
                 hints = expired.len(),
                 "dropped hints whose owners did not return in time"
             );
         }
-        for id in expired {
+        for (_, stored) in expired {
             Mark::HintExpired.hit();
-            let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
-            self.remove(stored);
+            self.remove(kept.place(stored));
             self.stats.hints_dropped.add();
         }
     }
@@ -235,27 +262,43 @@ impl Hints {
         self.lock().queue.owners().cloned().collect()
     }
 
-    /// The first hints of `owner`, in order.
+    /// The first hints of `owner`, in order. One that cannot be read goes to the end of the queue.
     fn first(&self, owner: &NodeId) -> Vec<(HintId, Hint)> {
-        let kept = self.lock();
-        kept.queue.of(owner).take(ROUND).map(|(id, hint)| (id, hint.clone())).collect()
+        let mut kept = self.lock();
+        let first: Vec<_> = kept.queue.of(owner).take(ROUND).map(|(id, it)| (id, *it)).collect();
+        let mut hints = Vec::new();
+        let mut bytes = 0;
+        for (id, stored) in first {
+            match kept.read(&*self.engine, owner, stored) {
+                Ok(hint) => {
+                    bytes += hint.record.values().iter().map(Bytes::len).sum::<usize>();
+                    hints.push((id, hint));
+                }
+                Err(why) => {
+                    tracing::debug!("failed to read a hint for {owner}: {why}");
+                    kept.queue.postpone(owner, id);
+                }
+            }
+            if bytes >= ROUND_BYTES {
+                break;
+            }
+        }
+        hints
     }
 
-    fn acknowledge(&self, owner: &NodeId, id: HintId) {
+    fn acknowledge(&self, owner: &NodeId, id: HintId, key: &[u8]) {
         let mut kept = self.lock();
-        let key = kept.queue.key_of(owner, id).unwrap_or_default();
-        let acknowledged = kept.queue.acknowledge(owner, id);
-        if acknowledged == Acknowledged::Unknown {
+        // A hint that is passed on stays on disk unchanged: after a restart it is sent to all replicas again.
+        let mut removed = None;
+        if kept.queue.acknowledge_with(owner, id, |it| removed = Some(it)) == Acknowledged::Unknown
+        {
             return;
         }
-        let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
         Mark::HintReplayed.hit();
-        Mechanism::HintHandedOff.record(&key, Some(owner));
+        Mechanism::HintHandedOff.record(key, Some(owner));
         self.stats.hints_replayed.add();
-        match acknowledged {
-            // The hint stays on disk unchanged: after a restart it is sent to all replicas again.
-            Acknowledged::PassedOn(id) => drop(kept.stored.insert(id, stored)),
-            _ => self.remove(stored),
+        if let Some(stored) = removed {
+            self.remove(kept.place(stored));
         }
     }
 
@@ -265,11 +308,7 @@ impl Hints {
     }
 
     fn postpone(&self, owner: &NodeId, id: HintId) {
-        let mut kept = self.lock();
-        if let Some(later) = kept.queue.postpone(owner, id) {
-            let stored = kept.stored.remove(&id).expect("every queued hint has a storage key");
-            kept.stored.insert(later, stored);
-        }
+        self.lock().queue.postpone(owner, id);
     }
 
     fn remove(&self, stored: Bytes) {
@@ -370,8 +409,8 @@ mod tests {
             take(&engine, &hints, key, 1);
         }
         let (first, _) = hints.first(&owner())[0];
-        hints.acknowledge(&owner(), first);
-        hints.acknowledge(&owner(), first);
+        hints.acknowledge(&owner(), first, b"");
+        hints.acknowledge(&owner(), first, b"");
         engine.close().unwrap();
         assert_eq!((hints.pending(), hints.stats.hints_replayed.get()), (2, 1));
         drop((engine, hints));
@@ -409,6 +448,24 @@ mod tests {
     }
 
     #[test]
+    fn the_cached_join_of_a_key_follows_its_hints() {
+        let directory = tempfile::tempdir().unwrap();
+        let engine = Arc::new(Lsm::open(directory.path(), Options::default()).unwrap());
+        let hints = open(&engine, 1 << 20);
+        let held = || hints.held(&owner(), &"k".into());
+        for wall_micros in 10..20 {
+            take(&engine, &hints, "k", wall_micros);
+            assert_eq!(held(), Some(record(wall_micros)));
+        }
+        for (id, _) in hints.first(&owner()) {
+            hints.acknowledge(&owner(), id, b"k");
+        }
+        take(&engine, &hints, "k", 1);
+        assert_eq!(held(), Some(record(1)), "delivered values may have been deleted since");
+        engine.close().unwrap();
+    }
+
+    #[test]
     fn a_hint_without_room_is_dropped_and_counted() {
         let directory = tempfile::tempdir().unwrap();
         let engine = Arc::new(Lsm::open(directory.path(), Options::default()).unwrap());
@@ -441,7 +498,7 @@ mod tests {
         take(&engine, &hints, "a", 1);
         let (id, _) = hints.first(&owner())[0];
         engine.close().unwrap();
-        hints.acknowledge(&owner(), id);
+        hints.acknowledge(&owner(), id, b"");
         hints.retry_removals();
         assert_eq!((hints.pending(), hints.owners().len()), (1, 0), "the hint is still on disk");
         drop((engine, hints));

@@ -18,17 +18,25 @@
 //! last copy; set an age longer than any outage that such a keyspace must survive. Age counts only
 //! while the holder is up, because wall clocks may jump; it starts again at a restart.
 //!
+//! A node keeps the keys and records on disk, and only their places in its queue: about 80 bytes for a hint
+//! of any size.
+//!
 //! Invariants: hints never count toward a strict quorum; the hints of an owner are sent in the
 //! order in which they were taken.
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.6.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+mod in_memory;
+mod line;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use indexmap::IndexSet;
 
-use crate::cluster::ring::NodeId;
+use crate::cluster::ring::{NodeId, Token};
 use crate::replication::version::Record;
+use line::{Entry, Line};
 
 /// A write kept for a replica that missed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,256 +64,203 @@ pub enum Acknowledged {
     PassedOn(HintId),
 }
 
-struct Kept {
-    id: HintId,
-    bytes: usize,
-    /// When the hint was taken, since the start of the holder.
-    taken: Duration,
-    /// Whether the hint is from an earlier start of the holder, so that its age is unknown.
-    is_loaded: bool,
-    /// Whether the hint is durable. Until then readers must not see it, because a crash may undo
-    /// it.
-    is_durable: bool,
+/// What a queue holds of each hint: the hint itself, or where it is stored.
+pub trait Payload {
+    /// Notes that the hint now goes to another node.
+    fn set_owner(&mut self, _owner: &NodeId) {}
+}
+
+/// The facts about a new hint that the queue needs.
+pub(super) struct Arrival {
+    pub(super) owner: NodeId,
+    pub(super) token: Token,
+    /// The size of its key and encoded record.
+    pub(super) bytes: usize,
     /// Replicas that must have the hint after its owner, if it counts as a copy. `None`: enough
     /// other nodes hold the write.
-    heirs: Option<Vec<NodeId>>,
-    hint: Hint,
-}
-
-/// The hints of one owner.
-#[derive(Default)]
-struct Line {
-    /// In the order in which they were taken.
-    kept: VecDeque<Kept>,
-    /// Hints by key, for reads that this node answers as a stand-in.
-    keys: BTreeMap<Bytes, OfKey>,
-}
-
-/// The hints of one key.
-#[derive(Default)]
-struct OfKey {
-    ids: BTreeSet<HintId>,
-    /// The join of the durable hints; `None` if there are none, or if it must be computed again
-    /// after a removal.
-    joined: Option<Record>,
-}
-
-impl Line {
-    fn push(&mut self, kept: Kept) {
-        let of_key = self.keys.entry(kept.hint.key.clone()).or_default();
-        if kept.is_durable {
-            of_key.joined = match of_key.joined.take() {
-                Some(joined) => Some(joined.join(kept.hint.record.clone())),
-                None => of_key.ids.is_empty().then(|| kept.hint.record.clone()),
-            };
-        }
-        of_key.ids.insert(kept.id);
-        self.kept.push_back(kept);
-    }
-
-    /// Makes a hint visible to readers.
-    fn confirm(&mut self, id: HintId) {
-        let Ok(at) = self.kept.binary_search_by_key(&id, |kept| kept.id) else { return };
-        let kept = &mut self.kept[at];
-        kept.is_durable = true;
-        if let Some(of_key) = self.keys.get_mut(&kept.hint.key) {
-            of_key.joined = match of_key.joined.take() {
-                Some(joined) => Some(joined.join(kept.hint.record.clone())),
-                None => (of_key.ids.len() == 1).then(|| kept.hint.record.clone()),
-            };
-        }
-    }
-
-    fn get(&self, id: HintId) -> Option<&Kept> {
-        let at = self.kept.binary_search_by_key(&id, |kept| kept.id).ok()?;
-        self.kept.get(at)
-    }
-
-    fn remove(&mut self, id: HintId) -> Option<Kept> {
-        let at = self.kept.binary_search_by_key(&id, |kept| kept.id).ok()?;
-        let kept = self.kept.remove(at)?;
-        if let Some(of_key) = self.keys.get_mut(&kept.hint.key) {
-            of_key.ids.remove(&id);
-            of_key.joined = None;
-            if of_key.ids.is_empty() {
-                self.keys.remove(&kept.hint.key);
-            }
-        }
-        Some(kept)
-    }
+    pub(super) heirs: Option<Vec<NodeId>>,
+    /// The time since the start of the holder. `None` for a durable hint of an earlier start.
+    pub(super) taken: Option<Duration>,
 }
 
 /// The hints of one node, by owner, in the order they were taken.
-pub struct HintQueue {
-    owners: BTreeMap<NodeId, Line>,
+pub struct HintQueue<T = Hint> {
+    owners: BTreeMap<NodeId, Line<T>>,
+    /// The distinct lists of heirs, which entries refer to by index.
+    heirs: IndexSet<Option<Vec<NodeId>>>,
     next: u64,
     bytes: usize,
     limit_bytes: usize,
     dropped: u64,
 }
 
-impl HintQueue {
-    /// An empty queue for keys and records of at most `limit_bytes` in total.
-    pub fn new(limit_bytes: usize) -> HintQueue {
-        HintQueue { owners: BTreeMap::new(), next: 0, bytes: 0, limit_bytes, dropped: 0 }
+impl<T: Payload> HintQueue<T> {
+    pub(super) fn with_limit(limit_bytes: usize) -> HintQueue<T> {
+        let heirs = IndexSet::from([None]);
+        HintQueue { owners: BTreeMap::new(), heirs, next: 0, bytes: 0, limit_bytes, dropped: 0 }
     }
 
-    /// Adds `hint` behind those of the same owner; `now` is the time since the start of the holder.
-    /// Readers see it once it is [confirmed](HintQueue::confirm). *Returns* `None`, and counts a
-    /// drop, if it does not fit.
-    pub fn take(&mut self, hint: Hint, now: Duration) -> Option<HintId> {
-        self.put(hint, None, now, false)
-    }
-
-    /// Adds a hint that counts as a copy of its write: after its owner, the `heirs` must have it
-    /// too.
-    pub fn take_copy(&mut self, hint: Hint, heirs: Vec<NodeId>, now: Duration) -> Option<HintId> {
-        self.put(hint, Some(heirs), now, false)
-    }
-
-    /// Adds a durable hint that an earlier start of the holder has taken.
-    pub fn load(&mut self, hint: Hint, heirs: Option<Vec<NodeId>>) -> Option<HintId> {
-        self.put(hint, heirs, Duration::ZERO, true)
-    }
-
-    fn put(
-        &mut self,
-        hint: Hint,
-        heirs: Option<Vec<NodeId>>,
-        taken: Duration,
-        is_loaded: bool,
-    ) -> Option<HintId> {
-        let bytes = hint.key.len() + hint.record.encode().len();
-        if self.bytes + bytes > self.limit_bytes {
+    /// Adds a hint behind those of its owner. *Returns* `None`, and counts a drop, if it does not fit.
+    pub(super) fn put(&mut self, arrival: Arrival, payload: T) -> Option<HintId> {
+        let Arrival { owner, token, bytes, heirs, taken } = arrival;
+        let fits = self.bytes + bytes <= self.limit_bytes;
+        let Some(bytes) = u32::try_from(bytes).ok().filter(|_| fits) else {
             self.dropped += 1;
             return None;
-        }
-        let id = HintId(self.next);
+        };
+        self.bytes += bytes as usize;
+        let entry = Entry {
+            id: self.next_id(),
+            token,
+            bytes,
+            taken_nanos: taken.map_or(0, |it| it.as_nanos() as u64),
+            is_loaded: taken.is_none(),
+            is_durable: taken.is_none(),
+            heirs: self.heirs.insert_full(heirs).0 as u32,
+            payload,
+        };
+        Some(self.push(owner, entry))
+    }
+
+    fn next_id(&mut self) -> HintId {
         self.next += 1;
-        self.bytes += bytes;
-        let line = self.owners.entry(hint.owner.clone()).or_default();
-        line.push(Kept { id, bytes, taken, is_loaded, is_durable: is_loaded, heirs, hint });
-        Some(id)
+        HintId(self.next - 1)
+    }
+
+    fn push(&mut self, owner: NodeId, mut entry: Entry<T>) -> HintId {
+        let id = entry.id;
+        entry.payload.set_owner(&owner);
+        self.owners.entry(owner).or_default().push(entry);
+        id
     }
 
     /// Marks a hint as durable, so that readers see it. `owner` is the one it was taken for; it may
     /// have been [addressed](HintQueue::readdress) to another since.
     pub fn confirm(&mut self, owner: &NodeId, id: HintId) {
-        let is_there = |line: &Line| line.get(id).is_some();
-        if let Some(line) = self.owners.get_mut(owner).filter(|line| is_there(line)) {
-            line.confirm(id);
-        } else if let Some(line) = self.owners.values_mut().find(|line| is_there(line)) {
-            line.confirm(id);
+        if !self.owners.get_mut(owner).is_some_and(|line| line.confirm(id)) {
+            self.owners.values_mut().any(|line| line.confirm(id));
         }
     }
 
     /// The durable hints of `owner`, in the order in which to replay them.
-    pub fn of(&self, owner: &NodeId) -> impl Iterator<Item = (HintId, &Hint)> {
-        let kept = self.owners.get(owner).into_iter().flat_map(|line| &line.kept);
-        let kept = kept.filter(|kept| kept.is_durable);
-        kept.map(|kept| (kept.id, &kept.hint))
+    pub fn of(&self, owner: &NodeId) -> impl Iterator<Item = (HintId, &T)> {
+        let entries = self.owners.get(owner).into_iter().flat_map(Line::iter);
+        entries.filter(|entry| entry.is_durable).map(|entry| (entry.id, &entry.payload))
     }
 
-    /// The key of a queued hint.
-    pub(super) fn key_of(&self, owner: &NodeId, id: HintId) -> Option<Bytes> {
-        Some(self.owners.get(owner)?.get(id)?.hint.key.clone())
+    /// The hints of `owner` from the id `from` on whose keys have this token, in order. The payload is
+    /// `None` for one that is not durable yet.
+    pub(super) fn at_token(
+        &self,
+        owner: &NodeId,
+        token: Token,
+        from: Option<HintId>,
+    ) -> impl Iterator<Item = (HintId, Option<&T>)> {
+        let lines = self.owners.get(owner).into_iter();
+        let entries = lines.flat_map(move |line| line.at_token(token, from.unwrap_or(HintId(0))));
+        entries.map(|entry| (entry.id, entry.is_durable.then_some(&entry.payload)))
     }
 
     /// Handles the owner's acknowledgement: removes the hint, or passes it on to the next replica
     /// that must have it.
     pub fn acknowledge(&mut self, owner: &NodeId, id: HintId) -> Acknowledged {
-        let Some(mut kept) = self.remove(owner, id) else { return Acknowledged::Unknown };
-        let Some(next) = kept.heirs.as_mut().and_then(Vec::pop) else {
-            self.bytes -= kept.bytes;
-            return Acknowledged::Dropped;
-        };
-        let id = HintId(self.next);
-        self.next += 1;
-        kept.id = id;
-        kept.hint.owner = next.clone();
-        self.owners.entry(next).or_default().push(kept);
-        Acknowledged::PassedOn(id)
+        self.acknowledge_with(owner, id, drop)
     }
 
-    fn remove(&mut self, owner: &NodeId, id: HintId) -> Option<Kept> {
+    /// [`HintQueue::acknowledge`], which passes a hint that it removes to `removed`.
+    pub(super) fn acknowledge_with(
+        &mut self,
+        owner: &NodeId,
+        id: HintId,
+        removed: impl FnOnce(T),
+    ) -> Acknowledged {
+        let Some(entry) = self.remove(owner, id) else { return Acknowledged::Unknown };
+        let mut heirs = self.heirs[entry.heirs as usize].clone();
+        let Some(next) = heirs.as_mut().and_then(Vec::pop) else {
+            self.bytes -= entry.bytes as usize;
+            removed(entry.payload);
+            return Acknowledged::Dropped;
+        };
+        let heirs = self.heirs.insert_full(heirs).0 as u32;
+        let id = self.next_id();
+        Acknowledged::PassedOn(self.push(next, Entry { id, heirs, ..entry }))
+    }
+
+    fn remove(&mut self, owner: &NodeId, id: HintId) -> Option<Entry<T>> {
         let line = self.owners.get_mut(owner)?;
-        let kept = line.remove(id)?;
-        if line.kept.is_empty() {
+        let entry = line.remove(id)?;
+        if line.len() == 0 {
             self.owners.remove(owner);
         }
-        Some(kept)
+        Some(entry)
     }
 
     /// Handles the owner's refusal: moves the hint behind its others, so that these need not wait
     /// for one that the owner may never accept. *Returns* the new id if the hint is still kept.
     pub fn postpone(&mut self, owner: &NodeId, id: HintId) -> Option<HintId> {
-        let line = self.owners.get_mut(owner)?;
-        let refused = line.remove(id)?;
-        let id = HintId(self.next);
-        self.next += 1;
-        line.push(Kept { id, ..refused });
-        Some(id)
+        let refused = self.remove(owner, id)?;
+        let id = self.next_id();
+        Some(self.push(owner.clone(), Entry { id, ..refused }))
     }
 
     /// Drops and counts the hints taken before `then`. *Returns* their ids.
     pub fn expire(&mut self, then: Duration) -> Vec<HintId> {
-        self.drop_where(|kept| kept.taken < then)
+        self.take_expired(then).into_iter().map(|(id, _)| id).collect()
     }
 
-    /// Drops the hints that are `unwanted`, and returns them.
-    pub(crate) fn discard(&mut self, unwanted: impl Fn(&Hint) -> bool) -> Vec<HintId> {
-        self.drop_where(|kept| unwanted(&kept.hint))
+    pub(super) fn take_expired(&mut self, then: Duration) -> Vec<(HintId, T)> {
+        self.drop_where(|entry| Duration::from_nanos(entry.taken_nanos) < then)
     }
 
-    fn drop_where(&mut self, unwanted: impl Fn(&Kept) -> bool) -> Vec<HintId> {
-        let old = self.owners.iter().flat_map(|(owner, line)| {
-            let old = line.kept.iter().filter(|kept| unwanted(kept));
-            old.map(|kept| (owner.clone(), kept.id))
-        });
-        let old: Vec<(NodeId, HintId)> = old.collect();
-        for (owner, id) in &old {
-            self.bytes -= self.remove(owner, *id).map_or(0, |kept| kept.bytes);
+    /// Drops and counts the hints that are `unwanted`, and returns them.
+    pub(super) fn discard(&mut self, unwanted: impl Fn(HintId, &T) -> bool) -> Vec<(HintId, T)> {
+        self.drop_where(|entry| unwanted(entry.id, &entry.payload))
+    }
+
+    /// Drops and counts a hint that could not be stored.
+    pub(super) fn discard_one(&mut self, owner: &NodeId, id: HintId) {
+        if let Some(entry) = self.remove(owner, id) {
+            self.bytes -= entry.bytes as usize;
+            self.dropped += 1;
         }
-        self.dropped += old.len() as u64;
-        old.into_iter().map(|(_, id)| id).collect()
+    }
+
+    fn drop_where(&mut self, unwanted: impl Fn(&Entry<T>) -> bool) -> Vec<(HintId, T)> {
+        let lines = self.owners.values_mut();
+        let dropped: Vec<Entry<T>> = lines.flat_map(|line| line.extract(&unwanted)).collect();
+        self.owners.retain(|_, line| line.len() > 0);
+        self.bytes -= dropped.iter().map(|entry| entry.bytes as usize).sum::<usize>();
+        self.dropped += dropped.len() as u64;
+        dropped.into_iter().map(|entry| (entry.id, entry.payload)).collect()
     }
 
     /// The age of the oldest hint that counts as a copy, if there is one. Hints from an earlier
     /// start have an unknown age and count as infinitely old.
     pub fn oldest_copy(&self, now: Duration) -> Option<Duration> {
-        let kept = self.owners.values().flat_map(|line| &line.kept);
-        let copies = kept.filter(|kept| kept.heirs.is_some());
-        let age = |kept: &Kept| {
-            if kept.is_loaded { Duration::MAX } else { now.saturating_sub(kept.taken) }
+        let entries = self.owners.values().flat_map(Line::iter);
+        let copies = entries.filter(|entry| self.heirs[entry.heirs as usize].is_some());
+        let age = |entry: &Entry<T>| {
+            let taken = Duration::from_nanos(entry.taken_nanos);
+            if entry.is_loaded { Duration::MAX } else { now.saturating_sub(taken) }
         };
         copies.map(age).max()
     }
 
-    /// The join of the durable hints of `key` for `owner`; `None` if there are none.
-    pub fn held(&mut self, owner: &NodeId, key: &Bytes) -> Option<Record> {
-        let line = self.owners.get_mut(owner)?;
-        let of_key = line.keys.get(key)?;
-        if of_key.joined.is_some() {
-            return of_key.joined.clone();
+    /// Addresses all hints anew: `readdress` returns the owner of each, and its heirs.
+    pub(super) fn readdress_with(
+        &mut self,
+        readdress: impl Fn(NodeId, Token, &mut T) -> (NodeId, Option<Vec<NodeId>>),
+    ) {
+        let mut all = Vec::with_capacity(self.len());
+        for (owner, line) in std::mem::take(&mut self.owners) {
+            all.extend(line.into_entries().map(|entry| (owner.clone(), entry)));
         }
-        let kept = of_key.ids.iter().filter_map(|id| line.get(*id));
-        let joined = kept
-            .filter(|kept| kept.is_durable)
-            .map(|kept| kept.hint.record.clone())
-            .reduce(Record::join);
-        line.keys.get_mut(key)?.joined.clone_from(&joined);
-        joined
-    }
-
-    /// Addresses all hints anew after replicas have changed: `readdress` returns a hint with its
-    /// owner, and the replicas that must have it after that one.
-    pub fn readdress(&mut self, readdress: impl Fn(Hint) -> (Hint, Option<Vec<NodeId>>)) {
-        let lines = std::mem::take(&mut self.owners).into_values();
-        let mut all: Vec<Kept> = lines.flat_map(|line| line.kept).collect();
-        all.sort_by_key(|kept| kept.id);
-        for kept in all {
-            let (hint, heirs) = readdress(kept.hint);
-            self.owners.entry(hint.owner.clone()).or_default().push(Kept { heirs, hint, ..kept });
+        all.sort_by_key(|(_, entry)| entry.id);
+        self.heirs.truncate(1);
+        for (owner, mut entry) in all {
+            let (owner, heirs) = readdress(owner, entry.token, &mut entry.payload);
+            entry.heirs = self.heirs.insert_full(heirs).0 as u32;
+            self.push(owner, entry);
         }
     }
 
@@ -316,12 +271,12 @@ impl HintQueue {
 
     /// The number of hints of each owner that has any.
     pub fn count_by_owner(&self) -> BTreeMap<NodeId, usize> {
-        self.owners.iter().map(|(owner, line)| (owner.clone(), line.kept.len())).collect()
+        self.owners.iter().map(|(owner, line)| (owner.clone(), line.len())).collect()
     }
 
     /// The number of hints.
     pub fn len(&self) -> usize {
-        self.owners.values().map(|line| line.kept.len()).sum()
+        self.owners.values().map(Line::len).sum()
     }
 
     /// Whether there are no hints.

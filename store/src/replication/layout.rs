@@ -2,6 +2,7 @@
 //! built and parsed here.
 //!
 //! ```text
+//! "c" number (8 bytes, BE)                    -> a chunk of the summary of all records
 //! "d" keyspace 0x00 bucket (2 bytes, BE) key  -> record, as `record` encodes it
 //! "h" owner 0x00 sequence (8 bytes, BE)       -> key length (4 bytes, BE), key, record
 //! "m" name                                    -> metadata of the node
@@ -28,6 +29,7 @@ use smallvec::SmallVec;
 use crate::cluster::ring::Token;
 use crate::replication::merkle::Bucket;
 
+const CHUNK: u8 = b'c';
 const DATA: u8 = b'd';
 const HINT: u8 = b'h';
 const META: u8 = b'm';
@@ -48,6 +50,10 @@ pub(crate) const GENERATION: &str = "generation";
 pub const WHOLE: &str = "whole";
 /// Name of the entry with the floor, the highest counter of a forgotten tombstone.
 pub const FLOOR: &str = "floor";
+/// Name of the entry with the head of the summary.
+pub(crate) const SUMMARY: &str = "summary";
+/// Name of an entry that is removed before each load, so that the log shows that there was one.
+pub(crate) const LOAD: &str = "load";
 /// Name of the entry with the version of the layout.
 pub const LAYOUT: &str = "layout";
 
@@ -127,6 +133,11 @@ pub fn hint_place(stored: &[u8]) -> Option<(&str, u64)> {
     let end = tail.iter().position(|&byte| byte == 0)?;
     let sequence = tail[end + 1..].try_into().ok()?;
     Some((std::str::from_utf8(&tail[..end]).ok()?, u64::from_be_bytes(sequence)))
+}
+
+/// The storage key of a chunk of the summary.
+pub(crate) fn summary_chunk(number: u64) -> Bytes {
+    [&[CHUNK][..], &number.to_be_bytes()].concat().into()
 }
 
 /// The storage key of metadata.

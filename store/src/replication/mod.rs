@@ -17,5 +17,7 @@ pub mod replica;
 pub mod request;
 pub(crate) mod scan;
 pub mod settle;
+#[doc(hidden)]
+pub mod shedding;
 pub mod shortcut;
 pub mod version;

@@ -23,9 +23,12 @@
 //! each of the [`Trees`] covers exactly the records that are durable here.
 
 mod atomic;
+mod backlog;
+mod buckets;
 mod error;
 mod extent;
 mod forgetting;
+mod intake;
 mod listing;
 mod loading;
 mod misplaced;
@@ -38,37 +41,40 @@ mod serving;
 mod shared;
 mod standing;
 mod step;
+mod summary;
 mod tombstones;
 mod trees;
 mod walk;
 
 pub use error::ReplicaError;
+pub(crate) use intake::Source;
 pub use listing::{Listed, Page};
 pub(crate) use overwriting::{Overwrite, WriteReceiver};
 pub use replacing::ReadAhead;
+pub(crate) use summary::{StoredSummary, Summarizer};
 pub use trees::Trees;
 
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
-use arc_swap::ArcSwap;
 use bytes::Bytes;
 use smallvec::SmallVec;
 use tokio::sync::oneshot;
 
 use crate::bug::Bug;
-use crate::clock::{Clock, WallClock};
+use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
 use crate::cluster::placement::{Home, KeyLocation};
 use crate::cluster::ring::Token;
-use crate::replication::catch_up::CatchUp;
 use crate::replication::consensus::Queues;
 use crate::replication::layout;
 use crate::replication::layout::Place;
-use crate::replication::version::{Actor, Context, Encoded, Kind, Record, Write, Written};
-use crate::storage::engine::{Batch, Engine, EngineError};
+use crate::replication::version::{
+    Actor, Context, Encoded, FallbackActors, Kind, Record, Write, Written,
+};
+use crate::storage::engine::{Batch, EngineError};
 
-use forgetting::Floor;
+use intake::Intake;
 use shared::{Flight, Shared, stripe_of};
 use standing::CatchUpState;
 use step::Step;
@@ -87,42 +93,12 @@ pub struct Replica {
     clock: Arc<dyn Clock>,
     standing: CatchUpState,
     pub(super) proposals: Queues,
+    pub(super) fallback_actors: arc_swap::ArcSwap<FallbackActors>,
+    intake: Mutex<Intake>,
     shared: Arc<Shared>,
 }
 
 impl Replica {
-    /// Opens the records in `engine`; `actor` numbers new writes. Reads every record once, to build
-    /// the trees and count misplaced records.
-    pub fn open(
-        engine: Arc<dyn Engine>,
-        placement: impl Into<CurrentPlacement>,
-        actor: Actor,
-        record_bytes: usize,
-    ) -> Result<Replica, ReplicaError> {
-        let placement = placement.into();
-        let shared = Arc::new(Shared {
-            floor: Floor::load(&*engine)?,
-            engine,
-            stripes: (0..STRIPES).map(|_| Mutex::default()).collect(),
-            trees: ArcSwap::from_pointee(Trees::new(placement.now())),
-            live: AtomicI64::new(0),
-            tombstones: AtomicI64::new(0),
-            expiring: AtomicI64::new(0),
-            misplaced: AtomicI64::new(0),
-            tickets: AtomicU64::new(0),
-            removals: AtomicU64::new(0),
-        });
-        let clock = Arc::new(WallClock);
-        let standing = CatchUpState::new(CatchUp::default());
-        let proposals = Queues::default();
-        let replica =
-            Replica { actor, record_bytes, placement, clock, standing, proposals, shared };
-        if !Bug::MerkleStale.is_planted() {
-            replica.plant()?;
-        }
-        Ok(replica)
-    }
-
     /// Replaces the wall clock.
     #[must_use]
     pub fn with_clock(self, clock: Arc<dyn Clock>) -> Replica {
@@ -340,7 +316,9 @@ impl Replica {
         let noted = flying.map_or(step.before, |at| stripe[at].noted);
         let ticket = self.shared.tickets.fetch_add(1, Ordering::Relaxed);
         let shared = self.shared.clone();
+        let queued = shared.backlog.enter(held.as_ref().map_or(0, |held| held.bytes().len()));
         let landed = move |result: Result<(), EngineError>| {
+            shared.backlog.finish(queued);
             // After a failed write the engine accepts no more, so no later record builds on this
             // one.
             shared.land(number, ticket, &step, result.is_ok());

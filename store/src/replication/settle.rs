@@ -54,6 +54,7 @@ impl Settling {
     ///
     /// If another node cannot be reached: messages to it may still be on their way.
     pub async fn settle(&self) -> Result<Calm, Undelivered> {
+        self.replica.fallback_actors.load().forget_values();
         self.grace.passed().await;
         // Must be read before the queue: a hint taken in between is then found in the queue, or
         // raises the count the next time.

@@ -70,10 +70,16 @@ async fn asks_that_no_healthy_node_sends_are_refused_in_words() {
     let sides = two(&directory, 10, 0);
     let other = sides[1].beside(&sides[1].open(), &sides[0].me);
     let children = |tree: &str, level, indices: Vec<u32>| {
-        Ask::Children(TreeChildren { tree: tree.to_owned(), level, indices })
+        Ask::Children(TreeChildren {
+            tree: tree.to_owned(),
+            level,
+            indices,
+            ..TreeChildren::default()
+        })
     };
-    let list =
-        |buckets: Vec<u32>| Ask::List(TreeList { tree: TREE.to_owned(), buckets, after: None });
+    let list = |buckets: Vec<u32>| {
+        Ask::List(TreeList { tree: TREE.to_owned(), buckets, after: None, ..TreeList::default() })
+    };
     let many: Vec<u32> = (0..=LOOK as u32).collect();
     for (ask, told) in [
         (

@@ -6,6 +6,7 @@ mod anti_entropy;
 mod cluster;
 mod loopback;
 mod metrics;
+mod placement;
 mod resp;
 mod salvage;
 mod server;

@@ -22,6 +22,8 @@ use crate::world::World;
 
 /// The number of clients in every run.
 const CLIENTS: usize = 4;
+/// The number of clients in a run with overload.
+const CROWD: usize = 16;
 
 /// What a client has read of a key: the values, and their context.
 #[derive(Clone, Debug, Default)]
@@ -92,7 +94,7 @@ impl Clients {
 impl World {
     /// Schedules the first request of each client.
     pub(crate) fn start_clients(&mut self) {
-        for client in 0..CLIENTS {
+        for client in 0..if self.plan.has_overload() { CROWD } else { CLIENTS } {
             self.agenda.enter(client as u64 * 10 * MS, Event::Client(client));
         }
     }

@@ -6,8 +6,8 @@ use store::config::{Causality, Level, Policy};
 use store::peer::CallError;
 use store::replication::hint::Hint;
 use store::replication::request::{
-    Action, Actions, Call, CallId, Failure, Goal, Outcome, Patience, Purpose, Reply, Request,
-    Target, Write,
+    Action, Actions, Call, CallId, Failure, Goal, Numbering, Outcome, Patience, Purpose, Reply,
+    Request, Target, Write,
 };
 use store::replication::version::{Context, Nonce, Record};
 
@@ -26,6 +26,8 @@ use crate::world::World;
 pub(crate) const HEDGE_SHARE: u64 = 100;
 /// Silent replicas get a stand-in after this fraction (1/4) of a request's time.
 const STAND_IN_SHARE: u64 = 4;
+/// How many values a coordinator repeats in one record: few, so that it also begins new actors.
+const SIBLINGS_MAX: usize = 3;
 
 impl World {
     /// Begins the request for a client's operation.
@@ -34,6 +36,9 @@ impl World {
         let node = asked.node;
         if self.plan.is_under_consensus(asked.key) {
             return self.enqueue(operation);
+        }
+        if let Err(failure) = self.check_load(node, asked.key, &asked.asked) {
+            return self.client_hears(operation, Err(failure));
         }
         let goal = match &asked.asked {
             Asked::Read => Goal::Read,
@@ -125,7 +130,12 @@ impl World {
         target: Target,
     ) {
         let is_read = matches!(goal, Goal::Read);
-        let (request, actions) = Request::begin(target, goal);
+        let numbering = self.plan.flaw.is_none().then(|| Numbering {
+            actors: self.nodes[node].fallback_actors.clone(),
+            key: self.keys[task.key].clone(),
+            siblings_max: SIBLINGS_MAX,
+        });
+        let (request, actions) = Request::begin_with(target, goal, numbering);
         self.note(|| format!("n{} begins request {number} for {:?}", node + 1, task.asker));
         let work = Work::Request(Box::new(request));
         self.nodes[node].running.insert(number, Running { work, task, is_read });

@@ -19,6 +19,7 @@
 //!           relocation
 //! changes   restarts with other settings              reshape         changes of members in a working cluster
 //! clients   requests                                  operation       their results
+//! overload  bounded links, and load shedding
 //! consensus runs in which proposals serve the registers
 //! run       from the first event to the verdict       judge, witness  checks of the guarantees
 //! ```
@@ -56,6 +57,7 @@ mod network;
 mod node;
 mod operation;
 mod operator;
+mod overload;
 mod placements;
 mod plan;
 mod post;
@@ -97,6 +99,7 @@ fn all_is_well(seeds: Range<u64>) {
     let (mut changes, mut refused, mut lost_in_turn) = (0, 0, 0);
     let (mut begun, mut cancelled, mut epochs) = (0, 0, 0);
     let mut shortcuts = Shortcuts::default();
+    let mut overload = overload::Overload::new();
     for seed in seeds {
         let Run { world, violations } = Run::of(Plan::new(seed, None), Journal::default());
         assert!(
@@ -109,6 +112,9 @@ fn all_is_well(seeds: Range<u64>) {
         shortcuts.agreements += world.shortcuts.agreements;
         shortcuts.sent_to_all += world.shortcuts.sent_to_all;
         shortcuts.taken_over += world.shortcuts.taken_over;
+        overload.refused += world.overload.refused;
+        overload.skipped += world.overload.skipped;
+        overload.expired += world.overload.expired;
         forgotten += world.witness.tombstones_forgotten();
         guests += world.witness.writes_of_guests();
         changes += world.changes.made;
@@ -133,6 +139,10 @@ fn all_is_well(seeds: Range<u64>) {
     assert!(begun > runs / 5, "only {begun} changes of working clusters in {runs} runs");
     assert!(epochs > 2 * begun, "only {epochs} steps of {begun} changes in {runs} runs");
     assert!(cancelled > runs / 80, "only {cancelled} changes were cancelled in {runs} runs");
+    let overload::Overload { refused, skipped, expired, .. } = overload;
+    assert!(refused > runs, "only {refused} requests were shed in {runs} runs");
+    assert!(skipped > runs / 10, "only {skipped} replicas were left out in {runs} runs");
+    assert!(expired > runs / 10, "only {expired} messages expired in {runs} runs");
     let Shortcuts { written_alone, agreements, sent_to_all, taken_over } = shortcuts;
     assert!(written_alone > runs / 10, "only {written_alone} writes by one replica in {runs} runs");
     assert!(agreements > 5 * runs, "only {agreements} agreements of copies in {runs} runs");

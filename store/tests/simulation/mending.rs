@@ -35,6 +35,9 @@ impl World {
             .collect();
         let deadline = self.agenda.now() + DEADLINE;
         for (id, Hint { owner, key, record }) in due {
+            if !self.has_background_room(me, Node::place(&owner)) {
+                continue;
+            }
             let key =
                 self.keys.iter().position(|name| *name == key).expect("a hint has a simulated key");
             self.nodes[me].sent.insert(id);

@@ -197,6 +197,7 @@ impl World {
             self.witness.see(&change);
         }
         self.nodes[node].stop();
+        self.close_links(node);
         self.abandon_proposals(node);
         for operation in left {
             self.client_is_left(operation);

@@ -18,7 +18,7 @@ use store::replication::handoff::readdress;
 use store::replication::hint::{Acknowledged, Hint, HintId, HintQueue};
 use store::replication::request::{CallId, Goal, Request};
 use store::replication::shortcut::{Acknowledgements, Agreement};
-use store::replication::version::{Actor, Encoded, Nonce};
+use store::replication::version::{Actor, Encoded, FallbackActors, Nonce};
 
 use crate::agenda::Micros;
 use crate::catch_up::Fetches;
@@ -127,6 +127,8 @@ pub(crate) struct Node {
     /// When it began to use them, if that was while it worked.
     pub(crate) adopted: Option<Micros>,
     pub(crate) actor: Actor,
+    /// The actors by which it numbers writes of keys whose primaries it does not reach.
+    pub(crate) fallback_actors: Arc<FallbackActors>,
     sequence: u64,
     pub(crate) disk: Disk,
     /// When the last queued write will be durable.
@@ -165,6 +167,7 @@ impl Node {
             cluster,
             former: None,
             adopted: None,
+            fallback_actors: Arc::default(),
             sequence: 0,
             disk: Disk::default(),
             disk_busy_until: 0,
@@ -279,6 +282,7 @@ impl Node {
     pub(crate) fn stop(&mut self) {
         self.is_up = false;
         self.hints = HintQueue::new(HINT_BYTES);
+        self.fallback_actors = Arc::default();
         self.stored.clear();
         self.sent.clear();
         self.links.fill(None);

@@ -201,6 +201,11 @@ impl Plan {
         }
     }
 
+    /// Whether links have a limited bandwidth, and more clients than it can serve.
+    pub(crate) fn has_overload(&self) -> bool {
+        self.flaw.is_none() && self.seed % 7 == 5 && !self.is_careless() && !self.has_consensus
+    }
+
     /// Gives each key a single replica, which a change of members replaces by another for some keys.
     fn with_one_replica(self) -> Plan {
         let (settings, changes) = (operator::single(3), [operator::single(5)].into());

@@ -36,7 +36,12 @@ impl World {
             let to_life = back.life;
             self.serve(Letter { from: back, to, to_life, key, ask, left });
         } else if let Some(to_life) = self.nodes[from].links[to] {
-            if self.network.is_overloaded() {
+            let is_of_client = matches!(
+                self.nodes[from].waiting[&back.call].errand,
+                Errand::Request(..) | Errand::Acknowledge(..)
+            );
+            let is_write = is_of_client && matches!(ask, Ask::Call(Call::Store(_)));
+            if self.network.is_overloaded() || (is_write && self.skips(from, key, to)) {
                 return self.agenda.enter(0, Event::Heard(back, Err(CallError::Overloaded)));
             }
             self.send(Letter { from: back, to, to_life, key, ask, left });
@@ -47,14 +52,17 @@ impl World {
     }
 
     fn send(&mut self, letter: Letter) {
+        let Some(wait) = self.queue(&letter) else {
+            return self.note(|| format!("too late to be sent: {letter:?}"));
+        };
         if let Ask::Call(Call::Store(_) | Call::Hold { .. } | Call::Propose(_)) = letter.ask
             && self.network.doubles()
             && let Some(delay) = self.network.delay()
         {
-            self.agenda.enter(delay, Event::Ask(letter.clone()));
+            self.agenda.enter(wait + delay, Event::Ask(letter.clone()));
         }
         if let Some(delay) = self.network.delay() {
-            self.agenda.enter(delay, Event::Ask(letter));
+            self.agenda.enter(wait + delay, Event::Ask(letter));
         } else {
             self.note(|| format!("lost on its way: {letter:?}"));
         }
@@ -104,6 +112,7 @@ impl World {
             return;
         }
         let Some(Waiting { to, errand }) = node.waiting.remove(&back.call) else { return };
+        self.dequeue((back.node, to), back.call, heard.is_ok());
         let heard = match heard {
             Ok(Answer::Holdings(holdings)) => {
                 return self.receive_holdings(back.node, to, &errand, &holdings);

@@ -134,6 +134,9 @@ impl World {
         for member in members {
             let place = Node::place(member);
             let next = self.next_number();
+            if !round.settling.contains_key(&place) {
+                self.nodes[place].fallback_actors.forget_values();
+            }
             let asked = *round.settling.entry(place).or_insert(next);
             if !self.has_settled(place, asked) {
                 continue;

@@ -25,6 +25,7 @@ use crate::letter::Key;
 use crate::nemesis::Nemesis;
 use crate::network::Network;
 use crate::node::Node;
+use crate::overload::Overload;
 use crate::plan::{self, KEYS, Plan, Stream, stream};
 use crate::reaping::Round;
 use crate::shortcuts::Shortcuts;
@@ -44,6 +45,7 @@ pub(crate) struct World {
     pub(crate) careless: Careless,
     pub(crate) consensus: Consensus,
     pub(crate) network: Network,
+    pub(crate) overload: Overload,
     pub(crate) clients: Clients,
     pub(crate) nemesis: Nemesis,
     pub(crate) witness: Witness,
@@ -75,6 +77,7 @@ impl World {
             careless: Careless::default(),
             consensus: Consensus::default(),
             network: Network::new(&plan),
+            overload: Overload::new(),
             clients: Clients::new(&plan),
             nemesis: Nemesis::new(&plan),
             witness: Witness::default(),

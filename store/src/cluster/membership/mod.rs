@@ -38,6 +38,8 @@ use crate::mark::Mark;
 
 /// The number of observers that must suspect a node before it is down, if the cluster has as many.
 pub const OBSERVERS: usize = 2;
+/// The number of members that tell the others when they suspect a node.
+const REPORTERS: usize = 8;
 
 /// The believed state of another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -188,8 +190,30 @@ impl Membership {
     pub fn exchange(&self, theirs: &Digest) -> Vec<Rumour> {
         self.known()
             .filter(|rumour| theirs.get(&rumour.node).is_none_or(|at| *at < rumour.heartbeat))
-            .cloned()
+            .map(|rumour| if rumour.node == self.me { self.report() } else { rumour.clone() })
             .collect()
+    }
+
+    /// This node's rumour as others get it. A suspicion is reported only by the eight members that
+    /// follow the suspect by name and are not suspected. Otherwise the messages would grow with the square of
+    /// the members in a large partition.
+    fn report(&self) -> Rumour {
+        let mut report = silent(self.me.clone(), self.own.heartbeat);
+        let before = self.others.range(..&self.me).rev();
+        let mut reporters_before = 0;
+        for (node, _) in before.chain(self.others.range(&self.me..).rev()) {
+            match self.own.suspects.get(node) {
+                Some(at) => drop(report.suspects.insert(node.clone(), *at)),
+                None if reporters_before + 1 == REPORTERS => break,
+                None => reporters_before += 1,
+            }
+        }
+        report
+    }
+
+    /// Whether any member is down.
+    pub(crate) fn is_any_down(&self) -> bool {
+        self.others.values().any(|peer| peer.health == Health::Down)
     }
 
     /// The next member to gossip with, chosen uniformly by the `random` number. Members that are

@@ -301,3 +301,25 @@ proptest! {
         prop_assert_eq!(once.exchange(&Digest::new()), again.exchange(&Digest::new()));
     }
 }
+
+#[test]
+fn a_large_partition_is_noticed_with_few_reports_of_each_suspect() {
+    let names: Vec<String> = (10..40).map(|number| format!("n{number}")).collect();
+    let mut cluster = Cluster::new(&names.iter().map(String::as_str).collect::<Vec<_>>());
+    for name in &names[..15] {
+        cluster.run("stop", &[name]);
+    }
+    // All that are left gossip with each other, as random partners soon would.
+    for _ in 0..8 {
+        cluster.round();
+        for name in &names[16..] {
+            cluster.gossip(&node(name), &node(&names[15]));
+        }
+    }
+    let last = &cluster.nodes[&node(&names[29])];
+    for name in &names[..15] {
+        assert_eq!(last.health(&node(name)), Some(Health::Down), "{name}");
+    }
+    let reports: usize = last.exchange(&Digest::new()).iter().map(|it| it.suspects.len()).sum();
+    assert_eq!(reports, 15 * REPORTERS);
+}

@@ -18,6 +18,8 @@ pub(crate) const REJOIN_PERIOD: Duration = Duration::from_hours(10 * 24);
 const REJOINING_MEMBERS_MAX: u32 = 2;
 /// How many directories a handshake names.
 const DIRECTORIES_MAX: usize = 12;
+/// How many former members it names.
+const DEPARTED_MAX: usize = 24;
 
 /// What a node tells one other node, the receiver, of its data directory.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, prost::Message)]
@@ -60,6 +62,9 @@ pub struct Credentials {
     /// Some of the members that may know more than it does; empty if there are none.
     #[prost(string, repeated, tag = "12")]
     pub(crate) defers_to: Vec<String>,
+    /// Digests of the names of the last members that have left its cluster.
+    #[prost(fixed32, repeated, tag = "13")]
+    pub(crate) departed: Vec<u32>,
 }
 
 /// How the directory of this node relates to that of another.
@@ -99,8 +104,14 @@ impl Credentials {
                 && !identity.accept_loss,
             is_restored: identity.restored,
             defers_to: Vec::new(),
+            departed: last_departed(identity),
             origin,
         }
+    }
+
+    /// Whether `node` was a member of its cluster, and is none now.
+    pub(crate) fn has_seen_leave(&self, node: &str) -> bool {
+        self.departed.contains(&name_digest(node))
     }
 
     /// Compares this node's credentials with those that `other` has made for it.
@@ -179,4 +190,18 @@ fn known_directories(identity: &Identity, to: &NodeId) -> Vec<u64> {
         }
     }
     directories
+}
+
+fn last_departed(identity: &Identity) -> Vec<u32> {
+    let mut departed = Vec::from_iter(&identity.departed);
+    departed.sort_by_key(|(_, since)| std::cmp::Reverse(**since));
+    let dead = identity.map.iter().flat_map(|map| &map.dead);
+    let is_back =
+        |node: &NodeId| identity.topologies.last().is_some_and(|it| it.members.contains_key(node));
+    let departed = departed.into_iter().map(|(node, _)| node).filter(|node| !is_back(node));
+    dead.chain(departed).take(DEPARTED_MAX).map(|node| name_digest(node.as_str())).collect()
+}
+
+fn name_digest(node: &str) -> u32 {
+    xxhash_rust::xxh3::xxh3_64(node.as_bytes()) as u32
 }

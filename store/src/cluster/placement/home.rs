@@ -7,6 +7,9 @@ use crate::cluster::owners::Owners;
 use crate::cluster::ring::NodeId;
 use crate::config::{Keyspace, Level, Policy, Quorum, overlap};
 
+/// A home lists so many fallbacks, because all members for each arc would be too many.
+pub(super) const FALLBACKS_MAX: usize = 8;
+
 /// The replicas and settings of keys that have the same keyspace and preference list.
 #[derive(Debug)]
 pub struct Home {
@@ -27,8 +30,8 @@ pub struct Home {
     pub readers: Arc<[NodeId]>,
     /// How many of the readers are in this node's data centre.
     pub near: usize,
-    /// The nodes that may replace a primary in this node's data centre, in order; empty if quorums are
-    /// strict.
+    /// The first eight nodes that may replace a primary in this node's data centre, in order; empty if
+    /// quorums are strict.
     pub stand_ins: Arc<[NodeId]>,
     /// Whether this node is one of the owners.
     pub is_mine: bool,
@@ -59,6 +62,23 @@ impl Home {
 }
 
 impl Placement {
+    /// The fallbacks of `home`. If fewer of them are connected than it has owners, all other members of
+    /// this data centre follow, by name.
+    pub(crate) fn fallbacks(
+        &self,
+        home: &Home,
+        is_connected: impl Fn(&NodeId) -> bool,
+    ) -> Arc<[NodeId]> {
+        let listed = &home.stand_ins;
+        let connected = || listed.iter().filter(|it| is_connected(it));
+        if listed.len() < FALLBACKS_MAX || connected().nth(home.owners.len() - 1).is_some() {
+            return listed.clone();
+        }
+        let others =
+            self.near.iter().filter(|it| !listed.contains(it) && !home.owners.contains(it));
+        listed.iter().chain(others).cloned().collect()
+    }
+
     /// Whether acknowledged writes may be on fewer than `w` replicas, because quorums are sloppy or the
     /// keyspace is being altered.
     pub(crate) fn may_have_weak_writes(&self, home: &Home) -> bool {

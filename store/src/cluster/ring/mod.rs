@@ -108,9 +108,14 @@ impl Ring {
     /// nodes on one lap clockwise from it. The first `n` are primaries, the rest fallbacks.
     pub fn preference(&self, token: Token, n: usize) -> PreferenceList {
         let primaries = self.primaries(token, n);
-        let lap = self.lap(token).map(|member| &self.members[member]);
-        let fallbacks = lap.filter(|node| !primaries.contains(node)).cloned().collect();
+        let fallbacks =
+            self.members_from(token).filter(|node| !primaries.contains(node)).cloned().collect();
         PreferenceList { primaries, fallbacks }
+    }
+
+    /// The distinct members clockwise from `token`.
+    fn members_from(&self, token: Token) -> impl Iterator<Item = &NodeId> {
+        self.lap(token).map(|member| &self.members[member])
     }
 
     /// The primaries of the [preference list](Ring::preference), without the cost of a whole lap.

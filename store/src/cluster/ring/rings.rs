@@ -62,6 +62,23 @@ impl Rings {
         self.with_other(list, token, other_n.unwrap_or(n))
     }
 
+    /// The fallbacks of a key at `token` with these `replicas`, computed as they are taken.
+    pub(crate) fn fallbacks<'a>(
+        &'a self,
+        token: Token,
+        replicas: &'a KeyNodes,
+    ) -> impl Iterator<Item = &'a NodeId> {
+        let is_replica = |node: &NodeId| {
+            replicas.list.has_primary(node) || replicas.other.iter().flatten().any(|it| it == node)
+        };
+        self.current.members_from(token).filter(move |node| !is_replica(node))
+    }
+
+    /// The members of the current ring, in ascending order.
+    pub(crate) fn members(&self) -> &[NodeId] {
+        &self.current.members
+    }
+
     fn with_other(&self, mut list: PreferenceList, token: Token, other_n: usize) -> KeyNodes {
         let other = self.other.as_ref().map(|ring| ring.primaries(token, other_n));
         let other = other.filter(|it| ReplicaSet::new(it.iter().cloned()) != list.replica_set());

@@ -114,7 +114,7 @@ async fn store(
                 continue;
             }
             let (key, record) = (key.clone(), record.bytes().clone());
-            let write = Ask::Write(ReplicaWrite { key, record, held_for: None });
+            let write = Ask::Write(ReplicaWrite { key, record, held_for: None, may_defer: false });
             remote.push(async move {
                 match peers.call(owner, write, deadline).await {
                     Ok(Answer::Done(_)) => Ok(()),

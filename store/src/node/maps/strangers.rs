@@ -65,10 +65,15 @@ impl Maps {
 
     /// Refuses clients as long as a forgotten node may be a member.
     pub(super) fn update_split(&self) {
-        let members = self.coordinator.peers.nodes();
+        let mut known = self.coordinator.peers.nodes();
+        // A node that looked related to a blank directory may be foreign to the cluster that it has joined.
+        let strangers = self.volatile().forgotten.clone();
+        let is_foreign =
+            |node: &NodeId| self.gate.current_relation(node.as_str()) == Some(Relation::Foreign);
+        known.extend(strangers.into_iter().filter(is_foreign));
         self.identity.read(|it| {
             let forgotten = &mut self.volatile().forgotten;
-            forgotten.retain(|node| !members.contains(node) && !it.remembers(node));
+            forgotten.retain(|node| !known.contains(node) && !it.remembers(node));
             self.coordinator.placement.set_split(!forgotten.is_empty());
         });
     }

@@ -4,7 +4,7 @@ use crate::cluster::membership::{Digest, Heartbeat, Rumour};
 use crate::cluster::ring::NodeId;
 use crate::peer::message::{Beat, WireRumour};
 
-pub(super) fn beat(node: &NodeId, at: Heartbeat) -> Beat {
+fn beat(node: &NodeId, at: Heartbeat) -> Beat {
     Beat { node: node.to_string(), epoch: at.epoch, counter: at.counter }
 }
 
@@ -18,8 +18,8 @@ pub(super) fn unpack(rumour: &WireRumour) -> Option<Rumour> {
     Some(Rumour { node, heartbeat, suspects: digest(&rumour.suspects) })
 }
 
-pub(super) fn digest(beats: &[Beat]) -> Digest {
-    beats.iter().filter_map(unbeat).collect()
+pub(super) fn digest<'a>(beats: impl IntoIterator<Item = &'a Beat>) -> Digest {
+    beats.into_iter().filter_map(unbeat).collect()
 }
 
 fn unbeat(beat: &Beat) -> Option<(NodeId, Heartbeat)> {

@@ -3,12 +3,15 @@
 /// See [`Ask::Gossip`](super::Ask::Gossip).
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Gossip {
-    /// The heartbeats that the sender knows; empty in an answer.
+    /// Heartbeats that the sender knows, besides those of its rumours.
     #[prost(message, repeated, tag = "1")]
     pub digest: Vec<Beat>,
     /// Rumours that the receiver may lack.
     #[prost(message, repeated, tag = "2")]
     pub rumours: Vec<WireRumour>,
+    /// The reading of the sender's clock for deletes; 0 if its release has none.
+    #[prost(uint64, tag = "3")]
+    pub tag_clock: u64,
 }
 
 /// A heartbeat of a node.

@@ -13,14 +13,16 @@ use crate::cluster::placement::TreeId;
 use crate::cluster::ring::NodeId;
 use crate::metrics::stats::Stats;
 use crate::peer::message::{
-    Answer, Ask, AskCopies, Children, Done, Forget, KeyHash, Listing, Roots, TreeChildren,
-    TreeList, TreeRoot,
+    Answer, Ask, AskCopies, Children, Done, Forget, KeyHash, Listing, ReplicaWrite, Roots,
+    TreeChildren, TreeList, TreeRoot,
 };
 use crate::replication::merkle::{Bucket, Span};
-use crate::replication::replica::{Listed, Page, Replica, ReplicaError};
+use crate::replication::replica::{Listed, Page, Replica, ReplicaError, Source};
 
 /// The beginning of a refusal, usually because one of the two nodes uses an earlier map of the cluster.
 pub(super) const NO_TREE: &str = "ERR this node is no replica of a tree";
+/// The refusal of a periodic exchange, which is tried again later.
+pub(super) const DEFERRED: &str = "ERR another source repairs this node now";
 
 /// Answers nodes that compare their records with those of this node.
 pub struct Answers {
@@ -41,10 +43,20 @@ impl Answers {
         let answer = match ask {
             Ask::Roots(_) if self.replica.must_copy() => Err(copying::COPYING.to_owned()),
             Ask::Roots(_) => Ok(self.roots(from)),
+            Ask::Children(TreeChildren { may_defer: true, .. })
+            | Ask::List(TreeList { may_defer: true, .. })
+            | Ask::Mend(ReplicaWrite { may_defer: true, .. })
+                if !self.replica.admits_repair(&Source::Push(from.clone())) =>
+            {
+                Err(DEFERRED.to_owned())
+            }
             Ask::Children(ask) => self.children(&ask),
             Ask::List(ask) => self.list(&ask).await,
             Ask::Fetch(read) => Ok(self.replica.answer_fetch(&read)),
-            Ask::Mend(write) => Ok(self.replica.answer_write(write).await),
+            Ask::Mend(write) => {
+                self.replica.note_repair(Source::Push(from.clone()), write.record.len());
+                Ok(self.replica.answer_write(write).await)
+            }
             Ask::Forget(ask) => self.forget(from, ask).await,
             Ask::Copies(ask) => self.copies(&ask).await,
             _ => Err("ERR not an anti-entropy request".to_owned()),

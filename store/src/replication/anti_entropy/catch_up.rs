@@ -117,7 +117,9 @@ impl AntiEntropy {
 
     /// Exchanges with each replica that is still missing, as soon as an exchange counts.
     async fn exchange_owed(&self) {
-        for other in self.replica.owed_exchanges() {
+        let mut owed = self.replica.owed_exchanges();
+        owed.sort_by_key(|node| !self.placement.get().is_near(node));
+        for other in owed {
             if !self.peers.is_connected(&other) {
                 continue;
             }

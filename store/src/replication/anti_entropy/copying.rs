@@ -71,7 +71,7 @@ impl AntiEntropy {
             return;
         }
         let (placement, begun) = (self.placement.now(), Instant::now());
-        match self.copy_missing(&sources).await {
+        match self.copy_nearest_first(sources).await {
             Ok(_) if !Arc::ptr_eq(&placement, &self.placement.now()) => {}
             Ok(records) => {
                 Mark::BulkCopy.hit_if(|| records > 0);
@@ -82,6 +82,22 @@ impl AntiEntropy {
             // The others may not know yet that this node is a replica.
             Err(error) => tracing::debug!("copying stopped, will retry: {error}"),
         }
+    }
+
+    /// Copies from the nodes in this data centre, and from the others only what those lack too.
+    async fn copy_nearest_first(&self, sources: Vec<NodeId>) -> Result<u64, SessionError> {
+        let placement = self.placement.now();
+        let (near, far): (Vec<_>, Vec<_>) =
+            sources.into_iter().partition(|it| placement.is_near(it));
+        let mut copied = self.copy_missing(&near).await?;
+        if !far.is_empty() {
+            // Some of them may be empty themselves, and have left their share out.
+            for node in near.chunks(1) {
+                copied += self.copy_missing(node).await?;
+            }
+            copied += self.copy_missing(&far).await?;
+        }
+        Ok(copied)
     }
 
     /// Copies the parts of trees that this node lacks, each from one of these nodes. Returns the number of
@@ -173,6 +189,7 @@ impl AntiEntropy {
             tree: placement.tree(tree).name.clone(),
             level: spans.first().map_or(0, |span| span.level.into()),
             indices: spans.iter().map(|span| span.index).collect(),
+            may_defer: false,
         };
         let Answer::Children(theirs) = self.ask(from, Ask::Children(ask)).await? else {
             return Err(CallError::Confused.into());
@@ -264,7 +281,7 @@ impl AntiEntropy {
     }
 
     async fn ask(&self, node: &NodeId, ask: Ask) -> Result<Answer, CallError> {
-        let answer = self.peers.call(node, ask, Instant::now() + PATIENCE).await?;
+        let answer = self.peers.call_in_background(node, ask, PATIENCE).await?;
         self.stats.exchange_received_bytes.add_all(answer.bytes());
         Ok(answer)
     }

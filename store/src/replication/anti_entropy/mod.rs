@@ -43,7 +43,7 @@ pub use tally::Tally;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rand::Rng;
 use rand::rngs::ChaCha8Rng;
@@ -115,11 +115,8 @@ impl AntiEntropy {
             tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 tick.tick().await;
-                let Some(other) = self.partner(random.next_u64()) else { continue };
-                if let Err(error) = self.compare(&other).await {
-                    Mark::MerkleInterrupted.hit();
-                    tracing::debug!("anti-entropy with {other} aborted: {error}");
-                }
+                self.view.advance_tag_clock(self.replica.floor());
+                self.round(random.next_u64()).await;
             }
         };
         let rounds = async { tokio::join!(self.catch_up(), self.relocate(), rounds) };
@@ -154,22 +151,45 @@ impl AntiEntropy {
         }
     }
 
-    fn partner(&self, random: u64) -> Option<NodeId> {
+    /// Compares with a random replica, or with all in this data centre if a distant one waits for that.
+    async fn round(&self, random: u64) {
         if Bug::HintsOverflow.is_planted() || self.replica.must_copy() {
-            return None;
+            return;
         }
-        let present = |node: &NodeId| self.view.is_up(node) && self.peers.is_connected(node);
         let mut others = self.replicas();
-        others.retain(present);
-        let at = random.checked_rem(others.len() as u64)? as usize;
-        Some(others.swap_remove(at))
+        others.retain(|node| self.view.is_up(node) && self.peers.is_connected(node));
+        if self.replica.intake().must_ask_near() {
+            others.retain(|node| self.placement.get().is_near(node));
+            for other in &others {
+                if self.compare_unless_deferred(other).await {
+                    return;
+                }
+            }
+            self.replica.intake().asked_near(self.replica.age());
+        } else if let Some(at) = random.checked_rem(others.len() as u64) {
+            self.compare_unless_deferred(&others[at as usize]).await;
+        }
+    }
+
+    /// Runs a periodic exchange. Returns whether it has ended because another source has the turn.
+    async fn compare_unless_deferred(&self, other: &NodeId) -> bool {
+        let Err(error) = self.exchange(other, true).await else { return false };
+        Mark::MerkleInterrupted.hit();
+        tracing::debug!("anti-entropy with {other} aborted: {error}");
+        let RepairError::Session(SessionError::Call(error)) = error else { return false };
+        error == CallError::Refused(answers::DEFERRED.to_owned())
     }
 
     async fn compare(&self, other: &NodeId) -> Result<Tally, RepairError> {
+        self.exchange(other, false).await
+    }
+
+    async fn exchange(&self, other: &NodeId, may_defer: bool) -> Result<Tally, RepairError> {
         let remote = Remote { peers: &self.peers, node: other };
         let AntiEntropy { placement: current, replica, stats, .. } = self;
         let placement = current.now();
-        let session = Session::new(&placement, replica, stats, other, remote);
+        let mut session = Session::new(&placement, replica, stats, other, remote);
+        session.may_defer = may_defer;
         let _under_way = self.grace.enter();
         let began = replica.age();
         let done = timeout(SESSION, session.run()).await;
@@ -190,7 +210,7 @@ struct Remote<'a> {
 
 impl Other for Remote<'_> {
     async fn ask(&self, ask: Ask) -> Result<Answer, CallError> {
-        self.peers.call(self.node, ask, Instant::now() + PATIENCE).await
+        self.peers.call_in_background(self.node, ask, PATIENCE).await
     }
 }
 

@@ -3,7 +3,7 @@
 //! For each tree, the first replica by name does this. If it is down, no other takes its place,
 //! because reaping needs every member. A round that fails has forgotten nothing.
 //!
-//! Each pass scans a keyspace once, to its end. A round covers tombstones of all trees that this node
+//! Each pass reads the buckets of a keyspace in which something is due, to its end. A round covers tombstones of all trees that this node
 //! leads there, because its cost does not depend on their number.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,7 +133,7 @@ impl Reaper {
     ) -> Result<(), RoundError> {
         let replica = &self.anti_entropy.replica;
         let mut after = None;
-        while replica.tombstones() + replica.expiring() > 0 {
+        while replica.has_due_buckets(trees) {
             self.can_succeed()?;
             let now_ms = if replica.expiring() > 0 { self.slowest_clock_ms().await? } else { 0 };
             let found = replica.find_tombstones(trees, after.as_ref(), ROUND_PAGES, now_ms).await?;
@@ -185,7 +185,7 @@ impl Reaper {
     }
 
     /// Checks whether a round can succeed at all. Without this check a round that is bound to fail
-    /// would read every record to find tombstones.
+    /// would read records to find tombstones.
     fn can_succeed(&self) -> Result<(), RoundError> {
         if !Reaping::minds_hints() {
             return Ok(());

@@ -26,23 +26,28 @@ impl AntiEntropy {
     pub(super) async fn relocate(&self) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for look in 0_u32.. {
+        for attempt in 0_u32.. {
             tick.tick().await;
+            let mut removed = 0;
             for tree in self.replica.misplaced_trees() {
-                if let Err(why) = self.relocate_tree(tree).await
-                    && look.is_multiple_of(QUIET_TICKS)
-                {
-                    tracing::warn!("still holds records that it is not a replica of: {why}");
+                match self.relocate_tree(tree).await {
+                    Ok(records) => removed += records,
+                    Err(why) if attempt.is_multiple_of(QUIET_TICKS) => {
+                        tracing::warn!("still holds records that it is not a replica of: {why}");
+                    }
+                    Err(_) => {}
                 }
             }
+            self.replica.reclaim(removed);
         }
     }
 
-    /// Sends a tree to those of its replicas that lack it, and removes it once all have it.
-    async fn relocate_tree(&self, tree: TreeId) -> Result<(), String> {
+    /// Sends a tree to those of its replicas that lack it, and removes it once all have it. Returns the
+    /// number of records removed.
+    async fn relocate_tree(&self, tree: TreeId) -> Result<u64, String> {
         let placement = self.placement.now();
         if !placement.has_tree(tree) {
-            return Ok(());
+            return Ok(0);
         }
         let replicas = placement.live_replicas(tree);
         if replicas.is_empty() {
@@ -75,7 +80,7 @@ impl AntiEntropy {
         let tree = &placement.tree(tree).name;
         Mark::HandedOver.hit();
         tracing::info!(tree, removed, "handed records over to the replicas of their keys");
-        Ok(())
+        Ok(removed)
     }
 
     async fn give(&self, placement: &Placement, tree: TreeId, to: &NodeId) -> Result<(), String> {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
-use super::answers::NO_TREE;
+use super::answers::{DEFERRED, NO_TREE};
 use super::exchange::{Exchange, Found, Need};
 use super::pages::Nonsense;
 use super::tally::Tally;
@@ -22,7 +22,7 @@ use crate::peer::message::{
     Answer, Ask, Listing, OwnCopy, ReplicaRead, ReplicaWrite, TreeChildren, TreeList, TreeRoots,
 };
 use crate::replication::merkle::{Bucket, Span};
-use crate::replication::replica::{Page, Replica, ReplicaError};
+use crate::replication::replica::{Page, Replica, ReplicaError, Source};
 use crate::replication::version::Record;
 
 /// The number of keys repaired concurrently. Records that are taken over share fsyncs: a node
@@ -62,6 +62,8 @@ pub struct Session<'a, O> {
     other: O,
     sent: Counter,
     received: Counter,
+    /// Whether it ends while another source repairs one of the two nodes.
+    pub(super) may_defer: bool,
 }
 
 impl<'a, O: Other> Session<'a, O> {
@@ -74,7 +76,7 @@ impl<'a, O: Other> Session<'a, O> {
         other: O,
     ) -> Session<'a, O> {
         let (sent, received) = (Counter::default(), Counter::default());
-        Session { placement, replica, stats, with, other, sent, received }
+        Session { placement, replica, stats, with, other, sent, received, may_defer: false }
     }
 
     /// Exchanges one tree after the other. When this returns, both sides have every record that
@@ -150,6 +152,12 @@ impl<'a, O: Other> Session<'a, O> {
 
     async fn find(&self, id: TreeId, need: Need) -> Result<Found, SessionError> {
         match need {
+            Need::Hashes(_) | Need::Keys(..) | Need::Copy(_)
+                if self.may_defer
+                    && !self.replica.admits_repair(&Source::Pull(self.with.clone())) =>
+            {
+                Err(CallError::Refused(DEFERRED.to_owned()).into())
+            }
             Need::Hashes(spans) => self.hashes(id, spans).await,
             Need::Keys(buckets, after) => self.keys(id, &buckets, after.as_ref()).await,
             Need::Copy(key) => self.copy(key).await,
@@ -177,6 +185,7 @@ impl<'a, O: Other> Session<'a, O> {
             tree: self.placement.tree(id).name.clone(),
             level: spans.first().map_or(0, |span| span.level.into()),
             indices: spans.iter().map(|span| span.index).collect(),
+            may_defer: self.may_defer,
         };
         let Answer::Children(theirs) = self.ask(Ask::Children(ask)).await? else {
             return Err(CallError::Confused.into());
@@ -196,6 +205,7 @@ impl<'a, O: Other> Session<'a, O> {
             tree: self.placement.tree(id).name.clone(),
             buckets: buckets.iter().map(|bucket| bucket.0.into()).collect(),
             after: after.cloned(),
+            may_defer: self.may_defer,
         };
         let Some(answer) = self.ask_for_some(Ask::List(ask)).await? else {
             return Ok(Found::Unlisted);
@@ -217,11 +227,15 @@ impl<'a, O: Other> Session<'a, O> {
     }
 
     async fn copy(&self, key: Bytes) -> Result<Found, SessionError> {
-        let ask = Ask::Fetch(ReplicaRead { key: key.clone(), known: None, held_for: None });
+        let own = self.replica.get(self.placement.home(&key), &key).ok().flatten();
+        let outline = own.and_then(Record::outline).map(|it| it.encode());
+        let ask = Ask::Fetch(ReplicaRead { key: key.clone(), outline, ..ReplicaRead::default() });
         let Some(answer) = self.ask_for_some(ask).await? else { return Ok(Found::Refused(key)) };
         let Answer::Record(OwnCopy { record, .. }) = answer else {
             return Err(CallError::Confused.into());
         };
+        self.replica
+            .note_repair(Source::Pull(self.with.clone()), record.as_ref().map_or(0, Bytes::len));
         match record.map(|encoded| Record::decode(&encoded)).transpose() {
             Ok(record) => Ok(Found::Copy(key, record)),
             Err(why) => {
@@ -232,8 +246,12 @@ impl<'a, O: Other> Session<'a, O> {
     }
 
     async fn push(&self, key: Bytes, record: &Record) -> Result<Found, SessionError> {
-        let ask =
-            Ask::Mend(ReplicaWrite { key: key.clone(), record: record.encode(), held_for: None });
+        let ask = Ask::Mend(ReplicaWrite {
+            key: key.clone(),
+            record: record.encode(),
+            held_for: None,
+            may_defer: self.may_defer,
+        });
         match self.ask_for_some(ask).await? {
             Some(Answer::Done(_)) => {
                 self.count_repair(Mechanism::MerkleSent, &key);
@@ -253,7 +271,7 @@ impl<'a, O: Other> Session<'a, O> {
     /// them. A refusal of the whole tree is an error.
     async fn ask_for_some(&self, ask: Ask) -> Result<Option<Answer>, SessionError> {
         match self.ask(ask).await {
-            Err(CallError::Refused(why)) if !why.starts_with(NO_TREE) => {
+            Err(CallError::Refused(why)) if !why.starts_with(NO_TREE) && why != DEFERRED => {
                 tracing::warn!("{} refused an anti-entropy request: {why}", self.with);
                 Ok(None)
             }

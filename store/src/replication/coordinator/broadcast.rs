@@ -97,8 +97,10 @@ impl Broadcast {
         deadline: Instant,
         admission: Admission,
     ) -> Option<Broadcast> {
-        let acknowledgements =
-            Acknowledgements::for_write(home, w, |nodes| coordinator.view.are_up(nodes))?;
+        let are_all_asked = |nodes: &[NodeId]| {
+            coordinator.view.are_up(nodes) && !nodes.iter().any(|it| coordinator.skips(home, w, it))
+        };
+        let acknowledgements = Acknowledgements::for_write(home, w, are_all_asked)?;
         let result = Arc::new(BroadcastState {
             coordinator: coordinator.clone(),
             key: key.clone(),
@@ -114,7 +116,12 @@ impl Broadcast {
                 heard.hear(&from, matches!(answer, Ok(Answer::Done(_))));
             });
             let record = result.record.bytes().clone();
-            let ask = Ask::Write(ReplicaWrite { key: key.clone(), record, held_for: None });
+            let ask = Ask::Write(ReplicaWrite {
+                key: key.clone(),
+                record,
+                held_for: None,
+                may_defer: false,
+            });
             // If all goes well, this node and the first of the others are the quorum.
             let haste = if place < quorum { Urgency::Now } else { Urgency::Soon };
             match coordinator.peers.ask(to, ask, haste, deadline, told) {

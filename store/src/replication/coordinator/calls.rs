@@ -88,17 +88,24 @@ impl RequestDriver {
     fn worded(&self, call: Call) -> Ask {
         let key = self.key.clone();
         match call {
-            Call::Read { known } => Ask::Read(ReplicaRead { key, known, held_for: None }),
-            Call::ReadHeld { owner } => {
-                Ask::Read(ReplicaRead { key, known: None, held_for: Some(owner.to_string()) })
-            }
+            Call::Read { known } => Ask::Read(ReplicaRead { key, known, ..ReplicaRead::default() }),
+            Call::ReadHeld { owner } => Ask::Read(ReplicaRead {
+                key,
+                held_for: Some(owner.to_string()),
+                ..ReplicaRead::default()
+            }),
             Call::Store(record) => {
                 let record = record.bytes().clone();
-                Ask::Write(ReplicaWrite { key, record, held_for: None })
+                Ask::Write(ReplicaWrite { key, record, held_for: None, may_defer: false })
             }
             Call::Hold { owner, record } => {
                 let held_for = Some(owner.to_string());
-                Ask::Write(ReplicaWrite { key, record: record.bytes().clone(), held_for })
+                Ask::Write(ReplicaWrite {
+                    key,
+                    record: record.bytes().clone(),
+                    held_for,
+                    may_defer: false,
+                })
             }
             Call::Propose(_) => unreachable!("only proposals ask for votes"),
             Call::Forward { context, value, w } => Ask::Update(self.update(&context, value, w)),

@@ -3,7 +3,7 @@
 //! | policy | version of the tombstone |
 //! |---|---|
 //! | `lww` | the wall clock |
-//! | `register` | above all tags of a read that overlaps every write quorum, or else from the wall clock |
+//! | `register` | above all tags of a read that overlaps every write quorum, or else from a clock that never goes back |
 //! | `siblings` | the context of such a read, or else of an ordinary one |
 
 use std::sync::Arc;
@@ -21,6 +21,8 @@ use crate::replication::version::{Context, Record, Tag};
 
 /// A read of more than `r` replicas may take the request timeout divided by this.
 const WIDE_READ_SHARE: u32 = 4;
+/// By how much the clock for deletes may be ahead of the wall clock without being stored: a second.
+const LEAD_MAX: u64 = 1_000_000 / Tag::MICROS_PER_COUNT;
 
 /// The result of the read before a delete.
 struct Lookup {
@@ -46,8 +48,7 @@ impl Coordinator {
             (Policy::Register, None | Some(Record::Register { value: None, .. }))
                 if is_complete => {}
             (Policy::Register, record) => {
-                // Counters start at the boot time and grow more slowly than this.
-                let by_clock = (!is_complete).then(|| Tag::counter_at(self.clock.micros()));
+                let by_clock = (!is_complete).then(|| self.counter_by_clock());
                 let counter = record.and_then(|it| it.counter()).max(by_clock);
                 self.delete_register(key, counter.unwrap_or(0)).await?;
             }
@@ -60,6 +61,21 @@ impl Coordinator {
             _ => drop(self.write(key, Change::default()).await?),
         }
         Ok(existed)
+    }
+
+    /// A counter above those of all earlier writes: see [`TagClock`](crate::cluster::tag_clock::TagClock).
+    fn counter_by_clock(&self) -> u64 {
+        let wall = Tag::counter_at(self.clock.micros());
+        if Bug::DeleteBehindFloor.is_planted() {
+            return wall;
+        }
+        let counter = self.view.advance_tag_clock(wall.max(self.replica.floor()));
+        if counter > wall + LEAD_MAX {
+            // The floor is stored, so the clock stays ahead if all nodes restart. Writes count from
+            // it, so it must stay below the clocks of the other nodes.
+            self.replica.raise_floor(counter - LEAD_MAX / 10);
+        }
+        counter
     }
 
     async fn look_up(self: &Arc<Self>, key: &Bytes, home: &Home) -> Result<Lookup, Failure> {

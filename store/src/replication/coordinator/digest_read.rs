@@ -135,7 +135,7 @@ impl DigestRead {
         for node in asked {
             let (heard, from) = (question.clone(), node.clone());
             let told = Box::new(move |answer| heard.hear(&from, &answer));
-            let ask = Ask::Read(ReplicaRead { key: key.clone(), known, held_for: None });
+            let ask = Ask::Read(ReplicaRead { key: key.clone(), known, ..ReplicaRead::default() });
             if coordinator.peers.ask(node, ask, Urgency::Now, patience, told).is_err() {
                 // The calls already made keep the question alive, but a request needs its
                 // admission.

@@ -21,6 +21,7 @@ mod calls;
 mod deleting;
 mod digest_read;
 mod mailbox;
+mod overload;
 mod proposer;
 mod request_driver;
 mod scanning;
@@ -53,7 +54,7 @@ use crate::peer::gossip::View;
 use crate::peer::grace::Grace;
 use crate::replication::handoff::Hints;
 use crate::replication::replica::{Replica, ReplicaError};
-use crate::replication::request::{Failure, Goal, Outcome, Request, Target, Write};
+use crate::replication::request::{Failure, Goal, Numbering, Outcome, Request, Target, Write};
 use crate::replication::version::{Context, Encoded, Nonce, Record};
 
 use admission::Admission;
@@ -223,7 +224,13 @@ impl Coordinator {
         admission: Admission,
     ) -> Begun {
         let trace = request_driver::begin_trace(&goal);
-        let (request, actions) = Request::begin(target, goal);
+        let may_number = home.settings.policy == Policy::Siblings && !home.stand_ins.is_empty();
+        let numbering = may_number.then(|| Numbering {
+            actors: self.replica.fallback_actors.load_full(),
+            key: key.clone(),
+            siblings_max: home.settings.siblings_allowed(),
+        });
+        let (request, actions) = Request::begin_with(target, goal, numbering);
         let mut request_driver =
             RequestDriver::new(self.clone(), key, home, deadline, request, admission, trace);
         let told = request_driver.carry_out(actions);
@@ -236,7 +243,8 @@ impl Coordinator {
     }
 
     fn target(&self, home: &Home, r: Level, w: Level) -> Target {
-        let asked = home.owners.all().iter().chain(&*home.stand_ins);
+        let stand_ins = self.stand_ins(home);
+        let asked = home.owners.all().iter().chain(&*stand_ins);
         let down = self.view.down_among(asked.filter(|node| *node != self.me()));
         Target {
             me: self.me().clone(),
@@ -248,11 +256,17 @@ impl Coordinator {
             } else {
                 home.owners.clone()
             },
-            stand_ins: home.stand_ins.clone(),
+            stand_ins,
             down,
             r,
             w,
         }
+    }
+
+    /// The fallback replicas of `home`: in a large cluster, all members if too few of its own are connected.
+    fn stand_ins(&self, home: &Home) -> Arc<[NodeId]> {
+        let is_connected = |node: &NodeId| node == self.me() || self.peers.is_connected(node);
+        self.placement.get().fallbacks(home, is_connected)
     }
 
     fn me(&self) -> &NodeId {

@@ -133,10 +133,13 @@ impl Coordinator {
     fn send_to_owners(&self, key: &Bytes, home: &Home, call: &Call, deadline: Instant) -> Answers {
         let (key, held_for) = (key.clone(), None);
         let ask = match call {
-            Call::Propose(it) => {
-                Ask::Propose(ReplicaWrite { key, record: it.bytes().clone(), held_for })
-            }
-            _ => Ask::Read(ReplicaRead { key, known: None, held_for }),
+            Call::Propose(it) => Ask::Propose(ReplicaWrite {
+                key,
+                record: it.bytes().clone(),
+                held_for,
+                may_defer: false,
+            }),
+            _ => Ask::Read(ReplicaRead { key, held_for, ..ReplicaRead::default() }),
         };
         // As in a broadcast, replicas beyond the expected quorum share a later packet.
         let needed = home.readers_needed(Level::Quorum).filter(|needed| {

@@ -229,8 +229,9 @@ impl RequestDriver {
         match call {
             Call::Read { .. } => return Some((id, self.own_copy())),
             Call::ReadHeld { owner } => {
-                let held = self.coordinator.hints.held(&owner, &self.key);
-                return Some((id, Ok(Reply::Copy(held.map(Encoded::of)))));
+                let held = self.coordinator.hints.try_held(&owner, &self.key);
+                let reply = held.map(|held| Reply::Copy(held.map(Encoded::of)));
+                return Some((id, reply.map_err(CallError::Refused)));
             }
             Call::Forward { .. } | Call::Propose(_) => return Some((id, Err(CallError::Confused))),
             Call::Store(record) => {
@@ -255,6 +256,10 @@ impl RequestDriver {
         let is_repair = id.purpose == Purpose::Repair;
         // A repair begins after the client has its answer, and so gets its own deadline.
         let deadline = if is_repair { self.coordinator.deadline() } else { self.deadline };
+        let is_store = is_repair || id.purpose == Purpose::Store;
+        if is_store && self.coordinator.skips(&self.home, self.request.write_level(), &id.to) {
+            return Some((id, Err(CallError::Overloaded)));
+        }
         let to = id.to.clone();
         let number = self.number(id);
         let error = self.ask(number, &to, call, deadline).err()?;

@@ -11,6 +11,7 @@ use crate::cluster::placement::Home;
 use crate::config::{Level, Policy};
 use crate::operation::{Condition, Operation};
 use crate::peer::message::ReplicaUpdate;
+use crate::peer::traffic::Class;
 use crate::replication::request::{Failure, Goal, Write};
 use crate::replication::version::{Context, ContextError, Tag};
 
@@ -100,6 +101,9 @@ impl Coordinator {
         update: ReplicaUpdate,
     ) -> Result<Context, Failure> {
         let home = self.placement.home(&update.key);
+        if self.may_be_overloaded() {
+            self.check_load(&update.key, Class::Write)?;
+        }
         let left = Duration::from_millis(update.left_ms);
         let deadline = self.deadline().min(Instant::now() + left);
         let context = parse(&update.context, &update.key)?;

@@ -21,9 +21,9 @@ use crate::replication::replica::Replica;
 const TICK: Duration = Duration::from_millis(100);
 /// Expired hints are removed only at every tenth tick, because that scans the whole queue.
 const EXPIRY_TICKS: u32 = 10;
-/// Timeout for the acknowledgement of one hint.
-const PATIENCE: Duration = Duration::from_secs(1);
-/// The number of hints sent to one owner concurrently.
+/// Timeout for the acknowledgement of one hint. A hint that times out is sent again.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The number of hints sent to one owner concurrently, if its link has room for them.
 const WINDOW: usize = 32;
 
 /// Replays hints to their owners until `shutdown`.
@@ -62,7 +62,7 @@ impl Hints {
         let me = self.placement.me();
         for (id, Hint { key, record, .. }) in self.first(me) {
             match replica.join(&self.placement.home(&key), &key, record).await {
-                Ok(()) => self.acknowledge(me, id),
+                Ok(()) => self.acknowledge(me, id, &key),
                 Err(error) => {
                     tracing::warn!("failed to take over a hint: {error}");
                     return self.postpone(me, id);
@@ -84,18 +84,20 @@ pub(super) async fn replay(hints: &Hints, peers: &Peers, owner: &NodeId) {
         let sent = stream::iter(round).map(|(id, Hint { key, record, .. })| async move {
             // The owner receives an ordinary write, to be joined with its record.
             let held_for = Bug::HintOverwrites.is_planted().then(|| owner.to_string());
-            let ask = Ask::Write(ReplicaWrite { key, record: record.encode(), held_for });
-            let deadline = Instant::now() + PATIENCE;
+            let record = record.encode();
+            let ask =
+                Ask::Write(ReplicaWrite { key: key.clone(), record, held_for, may_defer: false });
             if Bug::HintDeletedEarly.is_planted() {
+                let deadline = Instant::now() + PATIENCE;
                 let sent = peers.ask(owner, ask, Urgency::Now, deadline, Box::new(drop));
-                return (id, sent.map(|()| Answer::Done(message::Done {})));
+                return (id, key, sent.map(|()| Answer::Done(message::Done {})));
             }
-            (id, peers.call(owner, ask, deadline).await)
+            (id, key, peers.call_in_background(owner, ask, PATIENCE).await)
         });
         let mut sent = sent.buffered(WINDOW);
-        while let Some((id, result)) = sent.next().await {
+        while let Some((id, key, result)) = sent.next().await {
             match result {
-                Ok(Answer::Done(_)) => hints.acknowledge(owner, id),
+                Ok(Answer::Done(_)) => hints.acknowledge(owner, id, &key),
                 Err(CallError::Refused(why)) => {
                     Mark::HintRefused.hit();
                     tracing::warn!("{owner} refused a hint: {why}");

@@ -4,61 +4,21 @@
 //! may have changed, so that this node is no replica of the key, or no member at all. The hint may
 //! still be one of the copies that its write was promised, so it goes to the current replicas.
 
-use std::collections::HashMap;
-
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use super::{Kept, ROUND};
 use crate::bug::Bug;
-use crate::cluster::placement::Placement;
+use crate::cluster::placement::{Home, Placement};
 use crate::cluster::ring::NodeId;
 use crate::config::Quorum;
-use crate::replication::hint::{Hint, HintQueue};
-use crate::replication::layout;
+use crate::replication::hint::Hint;
 use crate::replication::version::Record;
-use crate::storage::engine::{Engine, EngineError};
-
-impl Kept {
-    /// Loads all hints in `engine`. `is_settled`: every acknowledged write has its copies on
-    /// current replicas.
-    pub(super) fn load(
-        engine: &dyn Engine,
-        placement: &Placement,
-        queue: HintQueue,
-        is_settled: bool,
-    ) -> Result<Kept, EngineError> {
-        let mut kept = Kept { queue, stored: HashMap::new(), strange: Vec::new(), sequence: 0 };
-        let mut from = layout::hints_start();
-        loop {
-            let page = engine.scan(&from, ROUND)?;
-            let Some((last, _)) = page.last() else { return Ok(kept) };
-            from = layout::after(last);
-            for (stored, value) in page {
-                let Some((owner, sequence)) = layout::hint_place(&stored) else { return Ok(kept) };
-                if !Bug::HintNumbersReused.is_planted() {
-                    kept.sequence = kept.sequence.max(sequence + 1);
-                }
-                let hint = NodeId::new(owner).ok().and_then(|owner| decode(&owner, value));
-                let taken = hint.and_then(|hint| {
-                    let (hint, heirs) = readdress(placement, hint, is_settled);
-                    kept.queue.load(hint, heirs)
-                });
-                if let Some(id) = taken {
-                    kept.stored.insert(id, stored);
-                } else {
-                    tracing::warn!("dropped a hint for {owner}: it is unreadable or does not fit");
-                    kept.strange.push(stored);
-                }
-            }
-        }
-    }
-}
 
 /// Addresses a new hint, and returns the replicas that must receive it after its owner. `None` if the
 /// hint is not needed: its owner is no replica any more, and enough other nodes hold the write.
 pub fn address(placement: &Placement, hint: Hint) -> Option<(Hint, Option<Vec<NodeId>>)> {
-    let heirs = heirs(placement, &hint);
-    if is_replica(placement, &hint) {
+    let home = placement.home(&hint.key);
+    let heirs = heirs(placement, home, &hint.owner);
+    if is_replica(placement, home, &hint.owner) {
         return Some((hint, heirs));
     }
     heirs.map(|_| readdress(placement, hint, false))
@@ -69,40 +29,48 @@ pub fn address(placement: &Placement, hint: Hint) -> Option<(Hint, Option<Vec<No
 /// replicas.
 pub fn readdress(
     placement: &Placement,
-    mut hint: Hint,
+    hint: Hint,
     is_settled: bool,
 ) -> (Hint, Option<Vec<NodeId>>) {
-    let is_replica = is_replica(placement, &hint);
+    let (owner, heirs) = route(placement, placement.home(&hint.key), hint.owner, is_settled);
+    (Hint { owner, ..hint }, heirs)
+}
+
+/// [`readdress`] for a hint of which only the `home` of its key and its `owner` are known.
+pub(super) fn route(
+    placement: &Placement,
+    home: &Home,
+    owner: NodeId,
+    is_settled: bool,
+) -> (NodeId, Option<Vec<NodeId>>) {
+    let is_replica = is_replica(placement, home, &owner);
     if is_replica && is_settled {
-        let heirs = heirs(placement, &hint);
-        return (hint, heirs);
+        let heirs = heirs(placement, home, &owner);
+        return (owner, heirs);
     }
-    let mut heirs = others(placement, &hint);
-    if !is_replica {
-        // If all replicas were declared dead, the hint waits for the next placement.
-        let Some(owner) = heirs.pop() else { return (hint, None) };
-        hint.owner = owner;
+    let mut heirs = others(placement, home, &owner);
+    if is_replica {
+        return (owner, Some(heirs));
     }
-    (hint, Some(heirs))
+    // If all replicas were declared dead, the hint waits for the next placement.
+    heirs.pop().map_or((owner, None), |next| (next, Some(heirs)))
 }
 
 /// The replicas that must receive a hint after its owner; `None` if enough replicas hold the write.
-fn heirs(placement: &Placement, hint: &Hint) -> Option<Vec<NodeId>> {
-    let settings = &placement.home(&hint.key).settings;
-    let is_copy = settings.quorum == Quorum::Sloppy && !Bug::HintForOne.is_planted();
-    is_copy.then(|| others(placement, hint))
+fn heirs(placement: &Placement, home: &Home, owner: &NodeId) -> Option<Vec<NodeId>> {
+    let is_copy = home.settings.quorum == Quorum::Sloppy && !Bug::HintForOne.is_planted();
+    is_copy.then(|| others(placement, home, owner))
 }
 
 /// Whether the addressee of a hint stores its key.
-fn is_replica(placement: &Placement, hint: &Hint) -> bool {
-    let owners = placement.home(&hint.key).owners.all();
-    owners.contains(&hint.owner) && !placement.is_dead(&hint.owner)
+fn is_replica(placement: &Placement, home: &Home, owner: &NodeId) -> bool {
+    home.owners.all().contains(owner) && !placement.is_dead(owner)
 }
 
 /// The owners of the hint's key except its addressee and dead ones.
-fn others(placement: &Placement, hint: &Hint) -> Vec<NodeId> {
-    let owners = placement.home(&hint.key).owners.all().iter();
-    owners.filter(|node| **node != hint.owner && !placement.is_dead(node)).cloned().collect()
+fn others(placement: &Placement, home: &Home, owner: &NodeId) -> Vec<NodeId> {
+    let owners = home.owners.all().iter();
+    owners.filter(|node| *node != owner && !placement.is_dead(node)).cloned().collect()
 }
 
 pub(super) fn encode(hint: &Hint) -> Bytes {
@@ -122,7 +90,7 @@ pub(crate) fn hint_parts(mut value: Bytes) -> Option<(Bytes, Bytes)> {
     (length <= value.len()).then(|| (value.split_to(length), value))
 }
 
-fn decode(owner: &NodeId, value: Bytes) -> Option<Hint> {
+pub(super) fn decode(owner: &NodeId, value: Bytes) -> Option<Hint> {
     let (key, record) = hint_parts(value)?;
     Some(Hint { owner: owner.clone(), key, record: Record::decode(&record).ok()? })
 }

@@ -2,9 +2,36 @@
 
 use std::ops::RangeInclusive;
 
-use crate::cluster::placement::{Placement, TreeId};
+use smallvec::SmallVec;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::cluster::placement::{KeyspaceId, Placement, TreeId};
 use crate::cluster::ring::Token;
 use crate::replication::merkle::Bucket;
+
+/// How the keys of one bucket are divided between trees.
+pub(super) struct Division {
+    /// The trees, in the order in which they first appear. Most buckets have one.
+    pub(super) trees: SmallVec<[TreeId; 2]>,
+    /// Equal for placements that divide the bucket alike; 0 if it has one tree.
+    pub(super) digest: u64,
+}
+
+impl Division {
+    pub(super) fn of(placement: &Placement, keyspace: KeyspaceId, bucket: Bucket) -> Division {
+        let mut trees = SmallVec::<[TreeId; 2]>::new();
+        let mut digest = 0;
+        for (_, end) in placement.arcs(bucket.start(), bucket.end()) {
+            let tree = placement.home_at(keyspace, end).tree;
+            if !trees.contains(&tree) {
+                trees.push(tree);
+            }
+            let nth = trees.iter().take_while(|it| **it != tree).count() as u64;
+            digest = xxh3_64_with_seed(&end.0.to_le_bytes(), digest ^ nth);
+        }
+        Division { digest: if trees.len() == 1 { 0 } else { digest }, trees }
+    }
+}
 
 /// The buckets among `within` that may hold keys of a tree, as ascending ranges that do not overlap.
 /// They hold keys of other trees too where an arc of the ring ends within a bucket.

@@ -152,7 +152,7 @@ impl Gathered {
 }
 
 /// Groups adjacent buckets: each group is one range on disk.
-fn runs(buckets: &[Bucket]) -> impl Iterator<Item = RangeInclusive<Bucket>> {
+pub(super) fn runs(buckets: &[Bucket]) -> impl Iterator<Item = RangeInclusive<Bucket>> {
     let follows = |one: &Bucket, other: &Bucket| u32::from(one.0) + 1 == u32::from(other.0);
     buckets.chunk_by(follows).map(|run| run[0]..=run[run.len() - 1])
 }

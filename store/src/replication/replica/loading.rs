@@ -68,7 +68,8 @@ impl Replica {
                 Ok(())
             };
             let added = arrived.into_iter().try_for_each(&mut add);
-            let finished = added.and_then(|()| Ok(load.finish()?));
+            let finished =
+                added.and_then(|()| self.announce_load()).and_then(|()| Ok(load.finish()?));
             for step in &loaded {
                 give_way();
                 self.shared.land_loaded(stripe_of(step.token), ticket, step, finished.is_ok());

@@ -51,6 +51,11 @@ impl Replica {
         if self.misplaced() == 0 { Vec::new() } else { self.shared.trees.load().misplaced() }
     }
 
+    /// Frees the disk space of so many records that were handed over.
+    pub(crate) fn reclaim(&self, removed: u64) {
+        self.shared.engine.reclaim(removed);
+    }
+
     /// Calls `each` with every misplaced record and its key.
     pub fn misplaced_records(
         &self,

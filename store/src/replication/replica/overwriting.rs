@@ -107,13 +107,18 @@ impl Replica {
         }
         let (tell, told) = oneshot::channel();
         let shared = self.shared.clone();
+        let queued = shared.backlog.enter(writes.iter().map(|write| write.value.len()).sum());
         let landed = move |result: Result<(), EngineError>| {
+            shared.backlog.finish(queued);
             for (step, stripe) in &steps {
                 shared.land(*stripe, ticket, step, result.is_ok());
             }
             drop(tell.send(result.map_err(ReplicaError::from)));
         };
-        self.shared.engine.leave(Batch { entries }, Box::new(landed)).ok()?;
+        if self.shared.engine.leave(Batch { entries }, Box::new(landed)).is_err() {
+            self.shared.backlog.finish(queued);
+            return None;
+        }
         for (write, (stripe, flying, held, noted)) in writes.iter().zip(flights) {
             let (place, token) = (Place::from_slice(write.place), write.token);
             let flight = Flight { place, token, ticket, held: Some(held), noted, is_loaded: false };

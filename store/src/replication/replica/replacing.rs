@@ -78,6 +78,8 @@ impl Replica {
         let trees = before.after(next.clone(), shares)?;
         self.catch_up_with(catch_up, || {
             self.shared.trees.store(Arc::new(trees));
+            // A change of keyspaces discards tombstones without reaping.
+            self.fallback_actors.store(Arc::default());
             self.placement.replace(next);
         });
         Ok(())

@@ -1,12 +1,13 @@
 //! Answers other nodes that read this node's records or send theirs.
 
+use bytes::Bytes;
 use tokio::sync::oneshot;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Replica;
 use crate::cluster::placement::Home;
 use crate::peer::message::{Answer, Done, OwnCopy, ReplicaRead, ReplicaWrite};
-use crate::replication::version::Encoded;
+use crate::replication::version::{Encoded, Record};
 
 impl Replica {
     /// Answers a read whose quorum counts on this node: refuses if records may be missing here.
@@ -19,7 +20,7 @@ impl Replica {
         }
     }
 
-    /// Returns the stored record, or reports that it is the one the other node knows.
+    /// Returns the stored record, unless the other node knows it or has a newer one.
     pub fn answer_fetch(&self, read: &ReplicaRead) -> Answer {
         self.fetch(&self.placement.home(&read.key), read)
     }
@@ -36,7 +37,13 @@ impl Replica {
         let same = read.known.is_some() && record.as_deref().map(xxh3_64) == read.known;
         // The floor must be read after the record: it rises before a tombstone is removed.
         let floor = if record.is_none() { self.floor() } else { 0 };
-        Answer::Record(OwnCopy { record: record.filter(|_| !same), same, floor })
+        let is_older = |record: &Bytes| {
+            let outline = read.outline.as_ref().and_then(|it| Record::decode_shared(it).ok());
+            outline.is_some_and(|it| {
+                Record::decode_shared(record).is_ok_and(|own| own.adds_nothing_to(&it))
+            })
+        };
+        Answer::Record(OwnCopy { record: record.filter(|it| !same && !is_older(it)), same, floor })
     }
 
     /// Returns `Done` once the record is joined with the stored one and the result is durable.

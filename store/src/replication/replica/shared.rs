@@ -1,11 +1,13 @@
 //! The writes in flight, and the trees and counters of durable records. Callers and the engine's
 //! completion callbacks share them.
 
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
 
+use super::backlog::DiskBacklog;
+use super::buckets::Buckets;
 use super::forgetting::Floor;
 use super::step::Step;
 use super::trees::Trees;
@@ -33,6 +35,11 @@ pub(super) struct Shared {
     pub(super) tickets: AtomicU64,
     /// The number of records that were removed since the start.
     pub(super) removals: AtomicU64,
+    pub(super) backlog: DiskBacklog,
+    /// Its lock is taken after that of a stripe.
+    pub(super) buckets: Mutex<Buckets>,
+    /// Whether the engine has a [summary](super::summary), which a load would outdate.
+    pub(super) is_summarized: AtomicBool,
 }
 
 /// The newest record of a key that is queued in the engine and not yet durable.
@@ -59,6 +66,10 @@ impl Flight {
 impl Shared {
     pub(super) fn stripe(&self, number: usize) -> MutexGuard<'_, Vec<Flight>> {
         self.stripes[number].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn buckets(&self) -> MutexGuard<'_, Buckets> {
+        self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn durable_copy(&self, place: &[u8]) -> Result<Option<Encoded>, ReplicaError> {
@@ -103,6 +114,7 @@ impl Shared {
 
     pub(super) fn note(&self, step: &Step) {
         let is_mine = self.trees.load().note(step);
+        self.buckets().note(step);
         self.live.fetch_add(step.live, Ordering::Relaxed);
         self.tombstones.fetch_add(step.tombstones, Ordering::Relaxed);
         self.expiring.fetch_add(step.expiring, Ordering::Relaxed);

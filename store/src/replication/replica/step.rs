@@ -16,6 +16,8 @@ pub(super) struct Step {
     pub(super) live: i64,
     pub(super) tombstones: i64,
     pub(super) expiring: i64,
+    /// The expiry time of the new record.
+    pub(super) expires_ms: Option<u64>,
 }
 
 impl Step {
@@ -31,7 +33,8 @@ impl Step {
             Some(held) if held.has_value() => (1, 0),
             Some(held) => (0, i64::from(held.counter().is_some())),
         };
-        let expiring = |it: Option<&Encoded>| i64::from(it.and_then(Encoded::expires_ms).is_some());
+        let expires_ms = held.and_then(Encoded::expires_ms);
+        let was_expiring = own.and_then(Encoded::expires_ms).is_some();
         let (before, now) = (counts(own), counts(held));
         Step {
             tree: home.tree,
@@ -41,7 +44,8 @@ impl Step {
             after: held.map(Encoded::digest),
             live: now.0 - before.0,
             tombstones: now.1 - before.1,
-            expiring: expiring(held) - expiring(own),
+            expiring: i64::from(expires_ms.is_some()) - i64::from(was_expiring),
+            expires_ms,
         }
     }
 }

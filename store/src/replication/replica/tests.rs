@@ -13,10 +13,12 @@ use crate::cluster::placement::Placement;
 use crate::cluster::topology::DEFAULT_KEYSPACE;
 use crate::cluster::topology::Topology;
 use crate::config::Config;
+use crate::replication::catch_up::CatchUp;
 use crate::replication::merkle::Bucket;
 use crate::replication::version::test_records::{lww, node};
 use crate::replication::version::{Nonce, Siblings};
-use crate::storage::engine::{Done, Refused};
+use crate::storage::engine::Engine;
+use crate::storage::engine::{Done, RangePage, Refused};
 use crate::storage::lsm::{Lsm, Options};
 
 /// An engine in memory, whose writes become durable only when told to.
@@ -71,6 +73,16 @@ impl Engine for Slow {
         let pairs: Vec<_> = pairs.collect();
         self.looked_at.fetch_add(pairs.len(), Ordering::Relaxed);
         Ok(pairs)
+    }
+
+    fn scan_range(&self, from: &[u8], end: &[u8], limit: usize) -> Result<RangePage, EngineError> {
+        let range = Bytes::copy_from_slice(from)..Bytes::copy_from_slice(end);
+        let count = self.map.lock().unwrap().range(range).take(limit).count();
+        let pairs = self.scan(from, count)?;
+        let resume_after = pairs.last().filter(|_| count == limit).map(|(key, _)| key.clone());
+        let mut page = RangePage::default();
+        (page.pairs, page.resume_after) = (pairs, resume_after);
+        Ok(page)
     }
 
     fn close(&self) -> Result<(), EngineError> {

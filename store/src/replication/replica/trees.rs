@@ -13,7 +13,7 @@ use crate::replication::merkle::{Bucket, FANOUT, MerkleTree, Span};
 /// The Merkle trees of this node's records.
 pub struct Trees {
     /// Assigns keys to trees.
-    placement: Arc<Placement>,
+    pub(super) placement: Arc<Placement>,
     // One lock for each tree: a write holds it while it updates the few hashes on the path to the
     // root.
     slots: Vec<Slot>,
@@ -124,6 +124,16 @@ impl Trees {
         let tree =
             if slot.is_mine { slot.tree.get_or_init(Mutex::default) } else { slot.tree.get()? };
         Some(look(&tree.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+
+    /// The hash of a bucket in one tree.
+    pub(super) fn hash_in(&self, tree: TreeId, bucket: Bucket) -> u64 {
+        self.with(tree, |tree| tree.hash_at(bucket)).unwrap_or(0)
+    }
+
+    /// Adds records with this hash to a bucket of a tree.
+    pub(super) fn add(&self, tree: TreeId, bucket: Bucket, hash: u64) {
+        self.slot(tree).change(|tree| tree.add(bucket, hash));
     }
 
     /// The hash of a bucket over all these trees.

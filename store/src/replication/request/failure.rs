@@ -27,6 +27,8 @@ pub enum Failure {
     NotReplica(String),
     /// The error message of another node.
     Relayed(String),
+    /// The request would have waited too long for this node, and was not begun.
+    Backlogged(NodeId),
 }
 
 /// What a quorum needed and reached, and the errors of the missing nodes.
@@ -87,6 +89,9 @@ impl fmt::Display for Failure {
                     f,
                     "OVERLOADED this node has {requests} requests under way; nothing was done"
                 )
+            }
+            Failure::Backlogged(node) => {
+                write!(f, "OVERLOADED too many requests wait for {node}; nothing was done")
             }
             Failure::Unavailable(shortfall) => write!(f, "UNAVAILABLE {shortfall}"),
             Failure::Uncertain(shortfall) => write!(f, "UNCERTAIN {shortfall}"),

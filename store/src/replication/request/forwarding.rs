@@ -6,13 +6,14 @@
 //! and the second would make the client's write its own sibling.
 //!
 //! If no primary can be reached, a strict quorum fails. With a sloppy quorum the write is still
-//! possible, and should not fail for want of a number. So the coordinator assigns the dot, as an
-//! actor that numbers only this write. It needs no memory of earlier dots, and sends an ordinary
-//! record: the client's causal history and one value. Each such write adds an entry to the key's
-//! history, until the key is deleted and its tombstone forgotten. (Server vectors do not allow
-//! this, as their counters have a meaning only relative to earlier ones.)
+//! possible, and should not fail for want of a number. So the coordinator assigns the dot, as one of
+//! its [`FallbackActors`], and sends an ordinary record. (Server vectors do not allow this, as their
+//! counters have a meaning only relative to earlier ones.)
 
 use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
 
 use super::{
     Call, CallId, Event, Failure, Goal, Outcome, Purpose, Reply, Request, Shortfall, Target,
@@ -22,7 +23,18 @@ use crate::config::{Causality, Level};
 use crate::mark::Mark;
 use crate::peer::CallError;
 use crate::replication::quorum::WriteQuorum;
-use crate::replication::version::{Actor, Encoded, Record, Siblings};
+use crate::replication::version::{Actor, Encoded, FallbackActors, Record};
+
+/// What a coordinator needs to number a write itself.
+#[derive(Debug, Default)]
+pub struct Numbering {
+    /// The actors of the coordinator.
+    pub actors: Arc<FallbackActors>,
+    /// The key of the write.
+    pub key: Bytes,
+    /// The limit of the keyspace.
+    pub siblings_max: usize,
+}
 
 /// An update that is being forwarded to a primary.
 #[derive(Debug)]
@@ -102,13 +114,16 @@ impl Request {
             && stand_ins.iter().filter(is_up).count() >= needed
     }
 
-    /// Numbers the write with a dot of a new actor, and begins the write phase.
+    /// Numbers the write with a dot of this node, and begins the write phase.
     fn number_itself(&mut self) {
         let Goal::Write(write) = &self.goal else { return };
         Mark::NoPrimary.hit();
-        let actor = Actor::new(self.target.me.clone(), write.nonce.single_write_epoch());
-        let mut siblings = Siblings::default();
-        let dot = siblings.update(&write.context, actor, write.value.clone());
+        let unused = Actor::new(self.target.me.clone(), write.nonce.single_write_epoch());
+        // Later writes may repeat the value, even if this one reaches no node.
+        self.is_spreading = self.numbering.is_some();
+        let Numbering { actors, key, siblings_max } = *self.numbering.take().unwrap_or_default();
+        let update = (&write.context, write.value.as_deref());
+        let (siblings, dot) = actors.number(&key, update, siblings_max, &unused);
         let then = Outcome::Written(siblings.context_of_writer(&dot));
         self.store_everywhere(Encoded::of(Record::Siblings(siblings)), then);
     }

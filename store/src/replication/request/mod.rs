@@ -60,6 +60,8 @@ mod storing;
 
 pub use call::{Action, Actions, Call, CallId, Event, Outcome, Patience, Purpose, Reply};
 pub use failure::{Failure, Shortfall};
+#[doc(hidden)]
+pub use forwarding::Numbering;
 pub(super) use goal::counter_to_exceed;
 pub use goal::{Goal, Write};
 
@@ -108,7 +110,10 @@ pub struct Request {
     // Boxed, because these phases are rare, or over before the request is moved.
     reading: Option<Box<Reading>>,
     forwarding: Option<Box<Forwarding>>,
+    numbering: Option<Box<Numbering>>,
     storing: Option<Storing>,
+    /// Whether other nodes may receive the record in another way than from this request.
+    is_spreading: bool,
     /// The number of calls without a result yet.
     open: usize,
     is_answered: bool,
@@ -120,11 +125,24 @@ pub struct Request {
 impl Request {
     /// Creates a request, and returns it with its first actions.
     pub fn begin(target: Target, goal: Goal) -> (Request, Actions) {
+        Request::begin_with(target, goal, None)
+    }
+
+    /// [`Request::begin`] at a coordinator that remembers its actors. Without `numbering`, a write that
+    /// reaches no primary gets an actor of its own.
+    #[doc(hidden)]
+    pub fn begin_with(
+        target: Target,
+        goal: Goal,
+        numbering: Option<Numbering>,
+    ) -> (Request, Actions) {
         let mut request = Request {
+            is_spreading: matches!(goal, Goal::Again(..)),
             target,
             goal,
             reading: None,
             forwarding: None,
+            numbering: numbering.map(Box::new),
             storing: None,
             open: 0,
             is_answered: false,
@@ -170,6 +188,11 @@ impl Request {
     /// Whether the client has its answer and no call is open.
     pub fn is_over(&self) -> bool {
         self.open == 0 && self.is_answered
+    }
+
+    /// The acknowledgements that its write phase waits for.
+    pub(super) fn write_level(&self) -> Level {
+        self.storing.as_ref().map_or(self.target.w, Storing::level)
     }
 
     /// Whether the write phase has begun.

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::bug::Bug;
 use crate::cluster::ring::NodeId;
+use crate::config::Level;
 use crate::peer::CallError;
 use crate::replication::quorum::{Progress, Replicas, WriteQuorum};
 use crate::replication::version::{Context, Encoded};
@@ -26,8 +27,8 @@ pub(super) struct Storing {
     /// The number of calls of this phase without a result yet.
     open: usize,
     is_decided: bool,
-    /// Whether other nodes may have received the record before this phase.
-    is_again: bool,
+    /// Whether other nodes may receive the record in another way than from this phase.
+    is_spreading: bool,
 }
 
 impl Storing {
@@ -36,9 +37,13 @@ impl Storing {
         self.sent_to.contains(node)
     }
 
+    pub(super) fn level(&self) -> Level {
+        self.quorum.tally().level()
+    }
+
     /// Whether, as far as is known, no node has received the record.
     fn is_unsent(&self) -> bool {
-        !self.is_again
+        !self.is_spreading
             && self.quorum.tally().answered() == 0
             && self.missing.iter().all(|(_, error)| error.is_unsent())
     }
@@ -78,7 +83,7 @@ impl Request {
             open: silent.len(),
             sent_to: silent,
             is_decided: false,
-            is_again: matches!(self.goal, Goal::Again(..)),
+            is_spreading: self.is_spreading,
         });
         for owner in believed_down {
             self.stand_in_for_writer(&owner);

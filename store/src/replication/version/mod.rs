@@ -13,6 +13,7 @@ mod context;
 mod converted;
 mod dot;
 mod encoded;
+mod fallback_actors;
 mod format;
 mod lifetime;
 mod plain;
@@ -33,6 +34,8 @@ pub use branches::{Branch, Branches};
 pub use context::{Context, ContextError};
 pub use dot::{Actor, Dot};
 pub use encoded::Encoded;
+#[doc(hidden)]
+pub use fallback_actors::FallbackActors;
 pub use format::DecodeError;
 pub(crate) use format::extended::FORMAT as LATEST_RECORD_FORMAT;
 pub use lifetime::{Expiring, Lifetime};

@@ -273,6 +273,29 @@ impl Record {
         }
     }
 
+    /// The record with empty values, from which another replica can tell whether its own is older. `None`
+    /// for kinds whose versions do not tell that.
+    pub(crate) fn outline(self) -> Option<Record> {
+        let empty = |value: Option<Bytes>| value.map(|_| Bytes::new());
+        let lifetime = self.lifetime();
+        match self {
+            Record::Register { tag, value } => Some(Record::Register { tag, value: empty(value) }),
+            Record::Lww { stamp, value } => Some(Record::Lww { stamp, value: empty(value) }),
+            Record::Expiring(it) => Some(it.record.outline()?.with_lifetime(lifetime)),
+            Record::Siblings(siblings) => Some(Record::Siblings(siblings.outline())),
+            Record::Consensus(mut acceptor) => {
+                acceptor.item.iter_mut().for_each(|item| item.value = Bytes::new());
+                Some(Record::Consensus(acceptor))
+            }
+            Record::Branches(_) => None,
+        }
+    }
+
+    /// Whether a replica whose record has this [outline](Record::outline) would learn nothing from this one.
+    pub(crate) fn adds_nothing_to(self, outline: &Record) -> bool {
+        self.outline().is_some_and(|own| own != *outline && own.join(outline.clone()) == *outline)
+    }
+
     /// `xxh3_64` of the encoding: equal on replicas with equal records.
     pub fn digest(&self) -> u64 {
         xxh3_64(&self.encode())

@@ -205,6 +205,13 @@ impl Siblings {
         })
     }
 
+    /// The same dots with empty values.
+    pub(super) fn outline(mut self) -> Siblings {
+        let live = self.entries.values_mut().flat_map(|entry| entry.live.iter_mut().flatten());
+        live.for_each(|value| *value = Bytes::new());
+        self
+    }
+
     pub(super) fn entries(&self) -> &BTreeMap<Actor, Entry> {
         &self.entries
     }

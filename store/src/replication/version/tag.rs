@@ -36,7 +36,7 @@ pub struct Nonce {
 }
 
 impl Nonce {
-    /// The epoch of an actor that numbers only this write: 64 bits of `xxh3`, as unlikely to
+    /// The epoch of an actor that begins with this write: 64 bits of `xxh3`, as unlikely to
     /// collide as the epochs that are drawn at random.
     pub fn single_write_epoch(self) -> u64 {
         let mut bytes = [0; 16];

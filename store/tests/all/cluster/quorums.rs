@@ -159,7 +159,7 @@ async fn a_node_takes_no_copy_of_a_key_that_is_not_its_own() {
         level: String::new(),
     };
     let asks = [
-        Ask::Read(ReplicaRead { key: key.clone(), known: None, held_for: None }),
+        Ask::Read(ReplicaRead { key: key.clone(), ..ReplicaRead::default() }),
         Ask::Update(update),
     ];
     for ask in asks {

@@ -200,3 +200,26 @@ async fn copies(fleet: &Fleet, nodes: &[usize]) -> Vec<(String, Vec<String>)> {
     })
     .await
 }
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_write_without_primaries_repeats_no_value_of_a_dropped_keyspace() {
+    let sloppy = "{ policy: siblings, n: 1, r: 1, w: 1, quorum: sloppy }";
+    let mut fleet = Fleet::start(3, &format!("keyspaces: {{ s: {sloppy} }}")).await;
+    let (primaries, others) = fleet.primaries("s:cart").await;
+    for value in ["first", "second"] {
+        fleet.stop(primaries[0]).await;
+        fleet.until_info(others[0], "nodes_down", "1").await;
+        text(fleet.ask(others[0], &["KV.PUT", "s:cart", value]).await);
+        fleet.begin(primaries[0]).await;
+        fleet.until(primaries[0], &["GET", "s:cart"], |it| *it == super::fleet::bulk(value)).await;
+        for change in [&["DROP-KEYSPACE", "s", "ACCEPT-LOSS"][..], &["ADD-KEYSPACE", "s", sloppy]] {
+            fleet.until_settled(&[1, 2, 3]).await;
+            let request = [&["KV.CHANGE"], change].concat();
+            fleet.until(others[0], &request, |it| !matches!(it, Reply::Error(_))).await;
+        }
+        for node in 1..=3 {
+            fleet.until(node, &["KV.MAP"], |map| !text(map.clone()).contains("\nchange:")).await;
+        }
+    }
+}

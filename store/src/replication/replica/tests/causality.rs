@@ -1,6 +1,8 @@
 //! Tests of writes to siblings: which are accepted, how their versions differ, and which data is
 //! refused at the start.
 
+use std::sync::atomic::AtomicU64;
+
 use super::*;
 
 /// The result of a write that the engine makes durable as soon as it is queued.

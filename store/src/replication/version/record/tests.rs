@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::replication::version::Actor;
 use crate::replication::version::test_records::{lww, node, register, whole};
+use crate::replication::version::{Actor, Lifetime};
 
 fn siblings() -> Siblings {
     let mut siblings = Siblings::new(Actor::new(node("n1"), 1), Some("tea".into()));
@@ -83,6 +83,16 @@ fn mixed() -> impl Strategy<Value = Record> {
 }
 
 proptest! {
+    #[test]
+    fn a_record_that_is_older_than_an_outline_adds_no_version(own in mixed(), other in mixed()) {
+        // Only a bug gives one version to two values.
+        let version = |it: &Record| it.clone().with_lifetime(Lifetime::default()).outline();
+        prop_assume!(version(&own) != version(&other) || own.values() == other.values());
+        if own.clone().outline().is_some_and(|outline| other.clone().adds_nothing_to(&outline)) {
+            prop_assert_eq!(own.clone().join(other).outline(), own.outline());
+        }
+    }
+
     #[test]
     fn join_is_idempotent_commutative_and_associative(
         a in mixed(), b in mixed(), c in mixed(),
