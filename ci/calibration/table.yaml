@@ -155,6 +155,14 @@ rows:
     suite:
       cluster: { nodes: 1 }
       workloads: [{ workload: { register: { keys: 1000, long-values: true } }, clients: 1, rate: 50 }]
+  - fault: leftover-node
+    defect: stranger-captures-disk
+    seconds: 8
+    found-by: linearizability
+    launches: [store]
+    suite:
+      cluster: { nodes: 3, keyspaces: { register: { n: 3, r: 2, w: 2 } } }
+      workloads: [{ workload: { register: { keys: 50 } }, clients: 6, placement: per-node, rate: 150 }]
   - fault: foreign-disk
     defect: any-cluster
     seconds: 6

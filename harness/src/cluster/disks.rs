@@ -14,6 +14,7 @@ use crate::plan::Plan;
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
 use crate::plan::targets::interface::TargetLookup;
+use crate::plan::targets::keyspaces::StopLeftover;
 
 /// The data directory of one node.
 pub struct Disk<'a> {
@@ -44,6 +45,13 @@ impl Disk<'_> {
         created.context("failed to create the data directory of another cluster")?;
         self.node.is_rolled_back = true;
         Ok(keys.len())
+    }
+
+    /// Deletes all data of a killed node, and starts a member of an earlier cluster that dials it.
+    pub(crate) async fn erase_beside_leftover(&mut self) -> Result<StopLeftover> {
+        self.erase()?;
+        let api = self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")?;
+        api.start_leftover(&self.node.probe.node).await.context("failed to start the leftover node")
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.

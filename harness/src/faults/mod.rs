@@ -25,6 +25,7 @@ mod impair;
 mod join;
 mod kill;
 mod leave;
+mod leftover_node;
 mod lose_datacentre;
 mod on_disk;
 mod out_of_files;

@@ -144,6 +144,7 @@ faults! {
     Reset(ResetSpec => ResetAct) = reset::Reset,
     PortPartition(PortPartitionSpec => PortPartitionAct) = port_partition::PortPartition,
     ForeignDisk(ProcessSpec => String) = foreign_disk::ForeignDisk,
+    LeftoverNode(ProcessSpec => String) = leftover_node::LeftoverNode,
 }
 
 static CUSTOM: Mutex<Vec<&'static Registered>> = Mutex::new(Vec::new());

@@ -90,7 +90,9 @@ fn refusal(fault: &str, selector: &str, at_once: &str) -> Option<&'static str> {
         "join" | "leave" | "remove" | "replace" | "reweigh" if at_once != "one" => {
             "one change at a time"
         }
-        "wipe" | "foreign-disk" | "damage" | "rollback" | "file-corruption" if at_once != "one" => {
+        "wipe" | "foreign-disk" | "leftover-node" | "damage" | "rollback" | "file-corruption"
+            if at_once != "one" =>
+        {
             "two lost disks"
         }
         "restart" if at_once != "one" => "one node after the other",

@@ -76,7 +76,7 @@ pub(crate) fn kind_class(kind: &str) -> &'static str {
         }
         "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
-        "wipe" | "foreign-disk" | "rollback" | "damage" | "disk" | "replace"
+        "wipe" | "foreign-disk" | "leftover-node" | "rollback" | "damage" | "disk" | "replace"
         | "lose-datacentre" => "wipe",
         _ => "other",
     }

@@ -201,6 +201,8 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "delete-needs-value"
     "pipeline-unordered"
     "any-cluster"
+    "stranger-captures-disk"
+    "delete-behind-floor"
 );
 
 impl Embedded {

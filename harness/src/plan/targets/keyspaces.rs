@@ -51,9 +51,15 @@ pub(crate) trait KeyspaceApi: Sync {
         keys: &'a [String],
     ) -> BoxFuture<'a, Result<()>>;
 
+    /// Starts a member of another cluster, which such a stopped node has once joined.
+    fn start_leftover<'a>(&'a self, node: &'a NodeContext) -> BoxFuture<'a, Result<StopLeftover>>;
+
     /// Asks the nodes at these addresses for their load. The result is empty if none answers.
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey>;
 }
+
+/// Stops a leftover node when it is awaited or dropped. Returns whether it has reached its former member.
+pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;
 
 /// A change of a node's configuration file.
 #[derive(Clone, Copy)]

@@ -1,16 +1,25 @@
-//! Creates the data directory of another cluster, by running that cluster inside this process.
+//! Runs another cluster inside this process: for its data directory, or as a leftover that dials a node.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use store::backup::{Salvaged, salvage};
 use store::{Config, Member, Node};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
 use workloads::connection::Connection;
+
+use crate::cluster::tasks::spawn;
+use crate::plan::targets::keyspaces::StopLeftover;
 
 /// The other cluster deletes at most this many keys, because the nemesis waits for it.
 const KEYS_MAX: usize = 200;
+const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// The names of the members of an earlier cluster begin with this.
+const LEFTOVER: &str = "leftover";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns some of the keys in the data directory of a stopped node.
@@ -28,21 +37,87 @@ pub(super) fn sample_keys(directory: &Path) -> Vec<String> {
 }
 
 /// Runs the node of `config` as a new cluster of one, in which `keys` are written and deleted.
-pub(super) async fn create(mut config: Config, keys: &[String]) -> Result<()> {
-    let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let address = TcpListener::bind(any_port)?.local_addr()?;
-    config.members = vec![Member::new(&config.node, address, any_port)];
-    config.is_new_cluster = true;
-    config.sync = store::Sync::Never;
-    config.limits = store::Limits::default();
-    config.limits.deadline_ms = REQUEST_TIMEOUT.as_millis() as u64;
+pub(super) async fn create(config: Config, keys: &[String]) -> Result<()> {
+    let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
+    let mut config = new_cluster(config);
+    config.members = vec![Member::new(&config.node, address, ANY_PORT)];
     for keyspace in config.keyspaces.values_mut().chain([&mut config.default]) {
         *keyspace = store::Keyspace { n: 1, r: 1.into(), w: 1.into(), ..keyspace.clone() };
     }
+    config.limits = store::Limits::default();
+    config.limits.deadline_ms = REQUEST_TIMEOUT.as_millis() as u64;
     let mut result = Ok(());
     let delete = async { result = write_and_delete(address, keys).await };
     Node::start(config).await?.run_until(delete).await?;
     result
+}
+
+/// Starts a cluster like that of `config`, and lets a node with the name and the addresses of its node join
+/// it and stop. The cluster goes on dialling these addresses. `home` has the log of the real node.
+pub(super) async fn start_leftover(config: Config, home: &Path) -> Result<StopLeftover> {
+    let mut config = new_cluster(config);
+    let former = config.members.iter().find(|it| it.node == config.node);
+    let former = former.context("the node is not among its members")?.clone();
+    let route = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    route.connect(former.peer)?;
+    let mut reserved = Vec::new();
+    for member in &mut config.members {
+        let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
+        member.node = format!("{LEFTOVER}-{}", member.node);
+        member.peer = peer.local_addr()?;
+        let client = TcpListener::bind(ANY_PORT)?;
+        member.client = client.local_addr()?;
+        reserved.extend([peer, client]);
+    }
+    let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
+    drop(reserved);
+    let directory = tempfile::tempdir_in(home)?;
+    let config_of = |node: &str| {
+        let mut config = config.clone();
+        node.clone_into(&mut config.node);
+        config.data = directory.path().join(node);
+        config
+    };
+    let (stop, is_stopped) = watch::channel(());
+    let mut running = Vec::new();
+    for member in &config.members {
+        let mut is_stopped = is_stopped.clone();
+        let node = Node::start(config_of(&member.node)).await?;
+        running.push(spawn(node.run_until(async move { _ = is_stopped.changed().await })));
+    }
+
+    let mut joiner = config_of(&former.node);
+    joiner.members.push(former);
+    joiner.join = true;
+    joiner.is_new_cluster = false;
+    joiner.listen.client = Some(address);
+    joiner.listen.peer = Some(ANY_PORT);
+    // Once it can write, the members have met it.
+    let has_written = async {
+        while write_and_delete(address, &[LEFTOVER.to_owned()]).await.is_err() {
+            sleep(RETRY_PAUSE).await;
+        }
+    };
+    let join = async { anyhow::Ok(Node::start(joiner).await?.run_until(has_written).await?) };
+    timeout(REQUEST_TIMEOUT, join).await.context("the other cluster admitted no node")??;
+
+    let log = home.join("node.log");
+    let mentions = move || std::fs::read_to_string(&log).map(|it| it.matches(LEFTOVER).count());
+    let before = mentions()?;
+    Ok(Box::pin(async move {
+        drop(stop);
+        for node in running {
+            node.await??;
+        }
+        drop(directory);
+        Ok(mentions()? > before)
+    }))
+}
+
+fn new_cluster(mut config: Config) -> Config {
+    config.is_new_cluster = true;
+    config.sync = store::Sync::Never;
+    config
 }
 
 async fn write_and_delete(node: SocketAddr, keys: &[String]) -> Result<()> {

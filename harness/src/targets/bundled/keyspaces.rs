@@ -14,7 +14,7 @@ use super::{Bundled, config, control, foreign, survey};
 use crate::plan::configuration::{self, Configuration};
 use crate::plan::scale::Survey;
 use crate::plan::targets::NodeContext;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, KeyspaceApi};
+use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, KeyspaceApi, StopLeftover};
 
 impl KeyspaceApi for Bundled {
     fn may_hold_all_copies(
@@ -108,6 +108,10 @@ impl KeyspaceApi for Bundled {
         keys: &'a [String],
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move { foreign::create(read_config(node)?, keys).await })
+    }
+
+    fn start_leftover<'a>(&'a self, node: &'a NodeContext) -> BoxFuture<'a, Result<StopLeftover>> {
+        Box::pin(async move { foreign::start_leftover(read_config(node)?, &node.local_home).await })
     }
 
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey> {

@@ -54,6 +54,7 @@ faults:
   - restart: { at: 59s, lasting: 10s }
   - rollback: { nodes: [n3], at: 72s, lasting: 2s }
   - foreign-disk: { nodes: [n1], at: 80s, lasting: 2s }
+  - leftover-node: { nodes: [n2], at: 88s, lasting: 2s }
 ";
 
 /// The fault that cannot share a suite with lost disks.
@@ -343,7 +344,7 @@ faults:
 ";
 
 /// One fault of each kind, on nodes that are dead the whole time.
-const ON_THE_DEAD: [&str; 28] = [
+const ON_THE_DEAD: [&str; 29] = [
     "command: { nodes: [n1], run: [echo] }",
     "file-corruption: { node: n1 }",
     "kill: [n1]",
@@ -364,6 +365,7 @@ const ON_THE_DEAD: [&str; 28] = [
     "wipe: n1",
     "rollback: n2",
     "foreign-disk: n1",
+    "leftover-node: n1",
     "reconfigure: { nodes: [n1, n2, n3], weights: { n1: 2 } }",
     "swap-disks: [n1, n2]",
     "lose-datacentre: { datacentre: east, nodes: [n1, n2] }",

@@ -30,6 +30,7 @@ inject corruption n4
 inject wipe n4
 inject rollback n1
 inject foreign-disk n2
+inject leftover-node n1
 inject swap-disks n3,n4
 
 # These end by themselves, and fail without an effect.

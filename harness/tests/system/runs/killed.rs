@@ -245,8 +245,8 @@ fn runs_are_killed_under_every_fault_there_is() {
     // These use the resources of `rollback`, which excludes the first, and of `partition`, which also suits relays.
     // The bundled store has no `crash-point`.
     let covered = ["file-corruption", "client-partition", "crash-point"];
-    // This one uses those of `wipe`.
-    let covered = [&covered[..], &["foreign-disk"]].concat();
+    // These use those of `wipe` and `partition`.
+    let covered = [&covered[..], &["foreign-disk", "leftover-node"]].concat();
     // These use the resources of `impair`, and those of their steps.
     let covered = [&covered[..], &["hold", "scenario"]].concat();
     // These use those of `pause`, and a filter that ends with a node's namespace. Relays have neither fault.

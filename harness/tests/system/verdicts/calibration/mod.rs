@@ -23,7 +23,7 @@ const CONCURRENT_RUNS: usize = 6;
 /// These faults touch no disk, clock or start of an external server. All others, and thus new ones,
 /// need every native launch.
 const NEED_ONE_LAUNCH: &str = "partition impair hold client-partition pause out-of-files command \
-    reset port-partition scenario crash-at swap-disks foreign-disk \
+    reset port-partition scenario crash-at swap-disks foreign-disk leftover-node \
     reconfigure reweigh join leave remove replace lose-datacentre";
 
 /// Returns a workspace with the Python servers and their client.

@@ -1,0 +1,79 @@
+//! Lets a node of an earlier cluster dial a node that starts with a new disk.
+//!
+//! In production a cluster was rebuilt, and one of its former members still runs. If the new disk joins
+//! that one, it takes writes that are lost when the operator empties it again.
+
+use std::slice::from_ref;
+
+use super::prelude::*;
+use crate::plan::grudge::Grudge;
+use crate::plan::targets::keyspaces::StopLeftover;
+
+pub(super) struct LeftoverNode {
+    node: String,
+    stop_leftover: Option<StopLeftover>,
+}
+
+impl Fault for LeftoverNode {
+    type Options = ProcessSpec;
+    type Act = String;
+
+    const MANUAL: Manual = Manual {
+        kind: "leftover-node",
+        what: "A node loses its disk, and starts while it is isolated. Members of \
+            an earlier cluster with the same name dial it. At the end the node is restarted with \
+            an empty directory again, and the partition ends.",
+        evidence: "wait status, whether its log names a leftover node, time to catch up",
+        example: "leftover-node: { every: 4s, lasting: 3s }",
+    };
+    const REQUIRES: &[Capability] = &[Capability::DiskIdentity, Capability::Keyspaces];
+    const SELECTS: Selects = Selects::ONE_DISK;
+    const TAGS: &[Tag] = &[
+        Tag::HoldsNodes,
+        Tag::LosesDisk,
+        Tag::CutsLinks,
+        Tag::NeedsOneMachine,
+        Tag::AssumesFixedMembers,
+    ];
+
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+        ProcessSpec::validate_disk_loss(suite, at)
+    }
+
+    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        spec.draw_each(scene, rng, Act::LeftoverNode)
+    }
+
+    fn action(node: String) -> impl Executable {
+        LeftoverNode { node, stop_leftover: None }
+    }
+}
+
+#[async_trait]
+impl FaultAction for LeftoverNode {
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let node = from_ref(&self.node);
+        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
+            cx.evidence.note("exit", NOT_RUNNING);
+            return Ok(());
+        };
+        cx.evidence.note("exit", exit.to_string());
+        let all = cx.cluster.plan.suite.node_names();
+        cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
+        self.stop_leftover = Some(cx.cluster.disk(&self.node)?.erase_beside_leftover().await?);
+        cx.cluster.start_and_watch(node).await?;
+        Ok(())
+    }
+
+    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+        let Some(stop_leftover) = self.stop_leftover.take() else { return Ok(Healed::Over) };
+        let node = from_ref(&self.node);
+        cx.cluster.kill(node).await?;
+        let has_dialled = stop_leftover.await?;
+        cx.evidence.note("the leftover node reached it", has_dialled);
+        cx.evidence.set_effective(has_dialled);
+        cx.cluster.disk(&self.node)?.erase()?;
+        cx.cluster.links().heal(cx.fault)?;
+        Healed::restart(node, cx.cluster).await
+    }
+}
