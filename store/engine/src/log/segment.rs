@@ -11,10 +11,13 @@
 //! fills its segments for the same reason: `wal_init_zero`.)
 //!
 //! Filling has a cost: small records are written twice, and one fsync in several thousand has a megabyte to
-//! write. Copy-on-write file systems gain nothing from it.
+//! write. Copy-on-write file systems gain nothing from it, nor does a disk that is short of bandwidth, so a
+//! segment is no longer filled after a slow fsync.
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
 
 use instrumentation::bug::Bug;
 use rand::TryRng;
@@ -34,6 +37,8 @@ const FILLED_BYTES_MAX: u64 = 1 << 20;
 /// Groups of records larger than this are not preceded by zeros: writing so much twice would cost more than
 /// it saves.
 const FILLED_FOR_BYTES_MAX: usize = 64 << 10;
+/// An fsync that takes longer ends the filling of its segment.
+const SLOW_SYNC: Duration = Duration::from_millis(250);
 
 /// The file of a segment, shared by the thread that writes it and the one that syncs it.
 #[derive(Debug)]
@@ -41,6 +46,7 @@ pub(crate) struct SegmentFile {
     number: u64,
     file: Arc<dyn VfsFile>,
     path: PathBuf,
+    was_slow: AtomicBool,
 }
 
 impl SegmentFile {
@@ -51,8 +57,14 @@ impl SegmentFile {
     /// Waits until everything written before is durable. *Requires* that only one thread calls this at a
     /// time: of two concurrent syncs, only one gets the error of a lost write.
     pub(super) fn sync(&self) -> Result<(), EngineError> {
+        let begun = Instant::now();
         let synced = self.file.sync().map_err(EngineError::io("sync", &self.path));
+        self.note_sync(begun.elapsed());
         if Bug::SyncErrorIgnored.is_planted() { Ok(()) } else { synced }
+    }
+
+    pub(super) fn note_sync(&self, took: Duration) {
+        self.was_slow.fetch_or(took > SLOW_SYNC, Relaxed);
     }
 }
 
@@ -112,7 +124,8 @@ impl Segment {
     }
 
     fn at(file: Arc<dyn VfsFile>, path: PathBuf, header: SegmentHeader, written: u64) -> Segment {
-        let file = Arc::new(SegmentFile { number: header.number, file, path });
+        let file =
+            Arc::new(SegmentFile { number: header.number, file, path, was_slow: false.into() });
         Segment { file, header, written, allocated: written, is_broken: false }
     }
 
@@ -140,7 +153,8 @@ impl Segment {
     /// accepts no more records.
     pub(crate) fn fill_ahead(&mut self, bytes: usize) -> Result<(), EngineError> {
         let end = self.written + bytes as u64;
-        if end <= self.allocated || bytes > FILLED_FOR_BYTES_MAX {
+        if end <= self.allocated || bytes > FILLED_FOR_BYTES_MAX || self.file.was_slow.load(Relaxed)
+        {
             return Ok(());
         }
         self.unless_broken(|segment| {

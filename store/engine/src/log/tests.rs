@@ -180,6 +180,17 @@ fn a_torn_record_in_an_allocated_segment_is_cut_and_written_over() {
 }
 
 #[test]
+fn a_segment_is_not_filled_after_a_slow_fsync() {
+    let disk = ModelDisk::new();
+    let directory = open(&disk).unwrap();
+    let mut segment = Segment::create(&directory, 1, 1, 0).unwrap();
+    let empty = length(&disk, &directory.log(1));
+    segment.file().note_sync(std::time::Duration::from_secs(1));
+    segment.fill_ahead(2000).unwrap();
+    assert_eq!(length(&disk, &directory.log(1)), empty);
+}
+
+#[test]
 fn records_go_over_room_that_was_filled_and_whatever_a_power_loss_leaves_of_it() {
     let disk = ModelDisk::new();
     let directory = open(&disk).unwrap();
