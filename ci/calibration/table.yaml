@@ -87,6 +87,13 @@ rows:
   - { fault: reset, seconds: 2, defect: does-not-resend, found-by: lost-writes, survives: hold, launches: [replicator] }
   - { fault: port-partition, options: { port: 7001 }, seconds: 4, defect: trusts-heartbeats, found-by: stale-reads, survives: hold, launches: [replicator] }
   - { fault: client-partition, seconds: 3, defect: socket-timeout-is-fatal, found-by: crashes, launches: [dynamic] }
+  - fault: impair
+    options: { clients: true, how: { loss: 1 } }
+    seconds: 3
+    defect: socket-timeout-is-fatal
+    found-by: crashes
+    launches: [dynamic]
+  - { fault: reset, options: { clients: true }, seconds: 2, defect: reset-is-fatal, found-by: crashes, launches: [dynamic] }
 
   # Clocks
   - { fault: clock, options: &ahead { skews: [{ offset: { by: 2h } }] }, defect: expires-by-clock-gettime, found-by: lost-writes }

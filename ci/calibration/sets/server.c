@@ -112,8 +112,10 @@ static void *serve(void *fd) {
         dprintf(fileno(connection), "%s", text);
         free(text);
     }
-    // Expects that connections end only by a close or a reset.
+    // Each defect overlooks one way in which a connection can end.
     if (ferror(connection) && errno == ETIMEDOUT && has_defect("socket-timeout-is-fatal"))
+        err(1, "failed to read a request");
+    if (ferror(connection) && errno == ECONNRESET && has_defect("reset-is-fatal"))
         err(1, "failed to read a request");
     fclose(connection);
     return NULL;

@@ -1,6 +1,7 @@
 //! The trait that every built-in fault implements.
 
 use rand::rngs::ChaCha8Rng;
+use sandbox::network::fabric::CLIENTS;
 use schemars::JsonSchema;
 use serde_json::{Value, json};
 
@@ -43,6 +44,11 @@ pub(super) trait Fault {
         true
     }
 
+    /// Whether these options turn a fault of the links between nodes into one of the links to clients.
+    fn reaches_clients(_: &Self::Options) -> bool {
+        false
+    }
+
     /// Draws the acts for one window of time. Returns none if all eligible nodes are taken.
     fn draw(spec: &Self::Options, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 
@@ -61,7 +67,9 @@ pub(super) trait Fault {
 
     /// Returns all nodes that an act affects.
     fn nodes(act: &Self::Act) -> Vec<String> {
-        let of_links = |links: &Grudge| links.nodes().into_iter().map(str::to_owned).collect();
+        let of_links = |links: &Grudge| {
+            links.nodes().into_iter().filter(|it| *it != CLIENTS).map(str::to_owned).collect()
+        };
         act.links().map_or_else(|| act.named().to_vec(), of_links)
     }
 

@@ -21,10 +21,14 @@ use crate::plan::scenario::{ScenarioAct, ScenarioStep};
 use crate::plan::suite::known_nodes;
 use crate::run::nemesis::fault::Execution;
 
+/// The tags that any fault gains if its links lead to clients.
+const CLIENT_LINK_TAGS: [Tag; 2] = [Tag::NeedsNamespaces, Tag::BlocksClients];
+
 impl AnyFault for FaultSpec {
     fn has(&self, tag: Tag) -> bool {
         let steps = if let Self::Scenario(it) = self { it.steps() } else { &[] };
         has_tag(self.kind(), steps, tag)
+            || CLIENT_LINK_TAGS.contains(&tag) && dispatch!(self, |spec| F::reaches_clients(spec))
     }
 
     fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
@@ -45,6 +49,7 @@ impl AnyFault for Act {
         let steps = if let Self::Scenario(it) = self { &it.steps[..] } else { &[] };
         has_tag(self.kind(), steps, tag)
             || matches!(self, Self::Scenario(it) if it.is_prepared_for(tag))
+            || CLIENT_LINK_TAGS.contains(&tag) && self.links().is_some_and(links::reach_clients)
     }
 
     fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {

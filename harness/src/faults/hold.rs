@@ -2,6 +2,7 @@
 
 use super::prelude::*;
 use crate::cluster::HeldPackets;
+use crate::plan::fault::direction::Direction;
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::different_nodes;
 
@@ -17,16 +18,6 @@ fault_options! {
         #[serde(default)]
         direction: Direction,
     }
-}
-
-/// Which packets are held, as the node sees them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-enum Direction {
-    Inbound,
-    Outbound,
-    #[default]
-    Both,
 }
 
 /// Held traffic in a plan.
@@ -50,11 +41,7 @@ impl Affected for HoldAct {
 
 impl HoldAct {
     fn held_links(&self) -> Grudge {
-        match self.direction {
-            Direction::Inbound => Grudge::one_way(&self.peers, self.named()),
-            Direction::Outbound => Grudge::one_way(self.named(), &self.peers),
-            Direction::Both => Grudge::halves(self.named(), &self.peers),
-        }
+        self.direction.between(self.named(), &self.peers)
     }
 }
 

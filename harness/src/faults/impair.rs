@@ -9,8 +9,9 @@ use rand::RngExt;
 
 use super::prelude::*;
 use crate::cluster::Carriage;
+use crate::plan::fault::direction::Direction;
 use crate::plan::fault::links::{
-    Impaired, LinkSelection, Shape, link_selectors, validate_impairment,
+    Impaired, LinkSelection, Shape, describe_links, link_selectors, validate_impairment,
 };
 use crate::plan::impairment::Impairment;
 use crate::run::nemesis::fault::measure_links;
@@ -33,6 +34,12 @@ fault_options! {
         /// per second, and the others are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
+        /// Impairs the links between the chosen nodes and their clients instead, by default those of all nodes. Needs network namespaces.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub clients: bool,
+        /// Only the packets that the chosen nodes, the first group or the smaller side receive or send; default: both.
+        #[serde(default, skip_serializing_if = "Direction::is_both")]
+        pub direction: Direction,
     }
 }
 
@@ -57,11 +64,24 @@ fn is_every_link(links: &[Shape]) -> bool {
 impl ImpairSpec {
     fn selection(&self) -> LinkSelection<'_> {
         // Any other selection replaces the default of `links`.
-        let selects_others =
-            !self.nodes.is_empty() || !self.groups.is_empty() || !self.at_once.is_one();
+        let selects_others = !self.nodes.is_empty()
+            || !self.groups.is_empty()
+            || !self.at_once.is_one()
+            || self.clients
+            || !self.direction.is_both();
         let shapes =
             if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
-        LinkSelection { common: self.process(), shapes, groups: &self.groups }
+        let mut common = self.process();
+        if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
+            common.at_once = crate::plan::fault::AtOnce::All;
+        }
+        LinkSelection {
+            common,
+            shapes,
+            groups: &self.groups,
+            direction: self.direction,
+            clients: self.clients,
+        }
     }
 
     fn impairment(&self) -> Impairment {
@@ -89,10 +109,10 @@ impl Fault for Impair {
     const MANUAL: Manual = Manual {
         kind: "impair",
         what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or \
-            rate-limited. The kernel needs no netem. All other links keep their speed. \
+            rate-limited. The kernel needs no netem. All other links keep their speed, and a delay applies to each direction. \
             Packets are duplicated, reordered and corrupted only in network namespaces; \
             where a machine refuses these, such a run ends with exit code 255.",
-        evidence: "packets lost, duplicated, reordered and corrupted, and their mean delay",
+        evidence: "packets lost, duplicated, reordered, corrupted and throttled, and their mean delay",
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
     };
     const NODES: &str = "Impairs all links of some of these. With `links`, as for `partition`.";
@@ -148,6 +168,14 @@ impl Fault for Impair {
         link_selectors(&mut spec.nodes, &mut spec.groups)
     }
 
+    fn draws_around_leader(spec: &ImpairSpec) -> bool {
+        spec.selection().draws_around_leader()
+    }
+
+    fn reaches_clients(spec: &ImpairSpec) -> bool {
+        spec.clients
+    }
+
     /// The links stay random.
     fn aim(_: &ImpairSpec, _: &mut serde_json::Value, _: impl FnOnce() -> Vec<String>) {}
 
@@ -156,7 +184,7 @@ impl Fault for Impair {
     }
 
     fn describe(act: &Impaired) -> String {
-        format!("{}: {}", act.links.links(), act.how)
+        format!("{}: {}", describe_links(&act.links), act.how)
     }
 
     fn action(what: Impaired) -> impl Executable {

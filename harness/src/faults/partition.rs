@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use super::prelude::*;
 use crate::cluster::Dropped;
 use crate::plan::configuration;
+use crate::plan::fault::direction::Direction;
 use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::known_keyspace;
@@ -34,12 +35,18 @@ fault_options! {
         /// Or isolate each replica of this key, according to the initial membership.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub primaries_of: Option<String>,
+        /// Only the packets that the chosen nodes, the first group or the smaller side receive or send; default: both.
+        #[serde(default, skip_serializing_if = "Direction::is_both")]
+        pub direction: Direction,
     }
 }
 
 impl PartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection { common: self.process(), shapes: &self.shapes, groups: &self.groups }
+        LinkSelection {
+            direction: self.direction,
+            ..LinkSelection::new(self.process(), &self.shapes, &self.groups)
+        }
     }
 }
 
@@ -138,7 +145,7 @@ impl Fault for Partition {
                 .keyspace_api()
                 .map(|it| it.primaries(&configuration, key))
                 .unwrap_or_default();
-            return vec![scene.whole(Act::Partition(Grudge::isolate_each(&alone, &all)))];
+            return vec![scene.whole(Act::Partition(spec.direction.between(&alone, &all)))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
@@ -154,7 +161,7 @@ impl Fault for Partition {
     }
 
     fn draws_around_leader(spec: &PartitionSpec) -> bool {
-        !spec.shapes.contains(&Shape::Swizzle)
+        !spec.shapes.contains(&Shape::Swizzle) && spec.selection().draws_around_leader()
     }
 
     fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), Mistake> {

@@ -9,6 +9,7 @@ use rand::seq::IndexedRandom;
 use super::partition::note_dropped;
 use super::prelude::*;
 use crate::cluster::Dropped;
+use crate::plan::fault::direction::Direction;
 use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
 use crate::plan::grudge::Grudge;
 
@@ -24,12 +25,18 @@ fault_options! {
         #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "Vec<Selectors>")]
         groups: Vec<Vec<String>>,
+        /// As for `partition`.
+        #[serde(default, skip_serializing_if = "Direction::is_both")]
+        direction: Direction,
     }
 }
 
 impl PortPartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection { common: self.process(), shapes: &self.shapes, groups: &self.groups }
+        LinkSelection {
+            direction: self.direction,
+            ..LinkSelection::new(self.process(), &self.shapes, &self.groups)
+        }
     }
 }
 
@@ -76,6 +83,10 @@ impl Fault for PortPartition {
     fn draw(spec: &PortPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), scene, rng);
         vec![scene.whole(Act::PortPartition(PortPartitionAct { links, port: spec.port }))]
+    }
+
+    fn draws_around_leader(spec: &PortPartitionSpec) -> bool {
+        spec.selection().draws_around_leader()
     }
 
     fn describe(act: &PortPartitionAct) -> String {

@@ -41,6 +41,7 @@ pub(crate) mod data {
     pub use crate::faults::reweigh::{ReweighSpec, Reweighing};
     pub use crate::faults::scenario::ScenarioSpec;
     pub use crate::faults::swap_disks::SwapSpec;
+    pub use crate::plan::fault::direction::Direction;
     pub use crate::plan::scenario::ScenarioAct;
 }
 

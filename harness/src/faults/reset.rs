@@ -8,11 +8,12 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use itertools::Itertools as _;
+use sandbox::network::fabric::{CLIENTS, HARNESS_ADDRESS};
 use sandbox::process::{Connections, ResetEvidence};
 use tokio::time::Instant;
 
 use super::prelude::*;
-use crate::plan::fault::links::{LinkSelection, link_selectors};
+use crate::plan::fault::links::{LinkSelection, describe_links, link_selectors};
 use crate::plan::grudge::Grudge;
 
 /// The time between two rounds, in which nodes can reconnect.
@@ -31,12 +32,18 @@ fault_options! {
         /// Only connections with this port at one end; default: all.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         port: Option<NonZeroU16>,
+        /// Resets the connections between the chosen nodes and their clients instead; default: false.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        clients: bool,
     }
 }
 
 impl ResetSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection { common: self.process(), shapes: &[], groups: &self.groups }
+        LinkSelection {
+            clients: self.clients,
+            ..LinkSelection::new(self.process(), &[], &self.groups)
+        }
     }
 }
 
@@ -66,7 +73,7 @@ impl Fault for Reset {
         kind: "reset",
         what: "TCP connections between running nodes are reset, about four times a second. Unlike a short \
                partition, this discards data that was already sent. Before each reset, one of the nodes is paused \
-               for 60 ms, and loses what arrives meanwhile. Connections of clients stay open.",
+               for 60 ms, and loses what arrives meanwhile. Connections of clients stay open, unless `clients` is set.",
         evidence: "connections reset, and unread bytes discarded",
         example: "reset: { every: 2s, lasting: 1s }",
     };
@@ -81,13 +88,18 @@ impl Fault for Reset {
         spec.selection().validate("shapes", suite, at)
     }
 
+    fn reaches_clients(spec: &ResetSpec) -> bool {
+        spec.clients
+    }
+
     fn draw(spec: &ResetSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let links = spec.selection().draw(None, scene, rng);
         vec![scene.whole(Act::Reset(ResetAct { links, port: spec.port }))]
     }
 
     fn describe(act: &ResetAct) -> String {
-        act.links.links() + &act.port.map(|port| format!(", port {port}")).unwrap_or_default()
+        describe_links(&act.links)
+            + &act.port.map(|port| format!(", port {port}")).unwrap_or_default()
     }
 
     fn action(act: ResetAct) -> impl Executable {
@@ -98,13 +110,18 @@ impl Fault for Reset {
 #[async_trait]
 impl FaultAction for Reset {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let (addresses, port) = (cx.cluster.addresses(), self.act.port.map(u16::from));
-        let receivers = self.act.links.pairs().map(|(_, to)| to).unique().collect_vec();
+        let port = self.act.port.map(u16::from);
+        let of_nodes =
+            cx.cluster.addresses().into_iter().map(|(node, address)| (node, address.ip()));
+        let addresses =
+            of_nodes.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
+        let receivers = self.act.links.pairs().map(|(_, to)| to);
+        let receivers = receivers.filter(|it| *it != CLIENTS).unique().collect_vec();
         // The receivers take turns to be first, so that data is lost in each direction.
         let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
         for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {
             let senders = addresses.iter().filter(|(sender, _)| self.act.links.cuts(sender, node));
-            let peers = senders.map(|(_, address)| address.ip()).collect();
+            let peers = senders.map(|(_, address)| *address).collect();
             let stall = if index == 0 { LONG_STALL } else { SHORT_STALL };
             let reset =
                 cx.cluster.node(node)?.reset_connections(Connections { peers, port }, stall);

@@ -68,6 +68,10 @@ pub struct Impairment {
     /// for at most 200 ms, and are dropped beyond that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate: Option<u64>,
+    /// In a sum, the part of `delay` that reordered packets have too, because it comes from another impairment.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub kept_delay: Duration,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands out references")]
@@ -105,8 +109,11 @@ impl Impairment {
     /// rate holds.
     #[must_use]
     pub fn and(self, other: Impairment) -> Self {
-        let either = |one: f64, other: f64| one + other - one * other;
+        let either = |one: f64, other: f64| (one + other - one * other).min(1.0);
+        let kept = |it: Impairment| if it.reorder > 0.0 { it.kept_delay } else { it.delay };
+        let reorders = self.reorder > 0.0 || other.reorder > 0.0;
         Impairment {
+            kept_delay: if reorders { kept(self) + kept(other) } else { Duration::ZERO },
             delay: self.delay + other.delay,
             jitter: self.jitter + other.jitter,
             tail: self.tail + other.tail,
@@ -124,21 +131,13 @@ impl Impairment {
         if self.delay > DELAY_MAX {
             return refuse("delay", format!("must be at most {DELAY_MAX:?}, not {:?}", self.delay));
         }
-        if self.jitter > self.delay {
-            let why = format!("must be at most the delay, {:?}", self.delay);
-            return refuse("jitter", why);
-        }
         if self.tail > DELAY_MAX {
             return refuse("tail", format!("must be at most {DELAY_MAX:?}, not {:?}", self.tail));
         }
         if !self.tail.is_zero() && (self.delay.is_zero() || !self.jitter.is_zero()) {
             return refuse("tail", "needs a delay without jitter".to_owned());
         }
-        for (part, probability) in self.probabilities() {
-            if !(0.0..=1.0).contains(&probability) {
-                return refuse(part, format!("must be a fraction from 0 to 1, not {probability}"));
-            }
-        }
+        self.validate_sum()?;
         if self.reorder > 0.0 && self.delay.is_zero() {
             let why = "needs a delay: only delayed packets can be overtaken";
             return refuse("reorder", why.to_owned());
@@ -146,6 +145,20 @@ impl Impairment {
         if self.reorder >= 1.0 {
             let why = "must be less than 1: a packet can only overtake packets that are delayed";
             return refuse("reorder", why.to_owned());
+        }
+        Ok(())
+    }
+
+    /// Checks only what also holds for a [sum](Impairment::and) of valid impairments.
+    pub(crate) fn validate_sum(&self) -> Result<(), Nonsense> {
+        let refuse = |part, why: String| Err(Nonsense { part, why });
+        if self.jitter > self.delay {
+            return refuse("jitter", format!("must be at most the delay, {:?}", self.delay));
+        }
+        for (part, probability) in self.probabilities() {
+            if !(0.0..=1.0).contains(&probability) {
+                return refuse(part, format!("must be a fraction from 0 to 1, not {probability}"));
+            }
         }
         match self.rate {
             Some(rate) if rate < RATE_MIN => {
@@ -261,6 +274,22 @@ mod tests {
         assert!(refusal("{ reorder: 0.1 }").starts_with("reorder: needs a delay"));
         assert!(refusal("{ rate: 0 }").starts_with("rate: must be at least 1000 bits per second"));
         assert!(refusal("{ delay: 2m }").starts_with("delay: must be at most 60s"));
+    }
+
+    #[test]
+    fn any_two_valid_impairments_have_a_sum_that_links_accept() {
+        let all = [
+            "{ delay: 50s, jitter: 5s }",
+            "{ delay: 40s, tail: 50s }",
+            "{ loss: 1 }",
+            "{ delay: 1ms, reorder: 0.9 }",
+        ];
+        for one in all.map(read) {
+            assert_eq!(one.validate(), Ok(()));
+            for other in all.map(read) {
+                assert_eq!(one.and(other).validate_sum(), Ok(()), "{one} and {other}");
+            }
+        }
     }
 
     #[test]

@@ -51,9 +51,10 @@ fn parse_fault(kind: &str, words: &[String], nodes: &[String]) -> Result<Value> 
         words.iter().cloned().partition(|it| it.contains('='));
     let selected = selectors(&groups);
     let mut keys = json!({});
-    if groups.len() > 1 && fault.has_option("groups") {
+    let takes_groups = fault.has_option("groups") && !options.iter().any(|it| it == "clients=true");
+    if groups.len() > 1 && takes_groups {
         keys["groups"] = json!(groups.chunks(1).map(selectors).collect_vec());
-    } else if selected.len() > 1 && fault.has_option("groups") {
+    } else if selected.len() > 1 && takes_groups {
         ensure!(
             selected.iter().all(|it| matches!(Selector::parse(it), Selector::Node(_))),
             "a group with selectors needs the other group too, as in `leader,follower others`"

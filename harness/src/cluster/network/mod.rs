@@ -22,6 +22,7 @@ use crate::cluster::hosts::{Agent, Hosts};
 use crate::plan::Plan;
 use crate::plan::fault::FaultAct;
 use crate::plan::fault::Tag;
+use crate::plan::fault::links::reach_clients;
 use crate::plan::fault::{Act, AnyFault};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
@@ -47,8 +48,9 @@ pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
 pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
     ensure!(
         !act.has(Tag::NeedsNamespaces),
-        "`{}` needs network namespaces, not relays; see `schism doctor`",
-        act.kind()
+        "`{}`{} needs network namespaces, not relays; see `schism doctor`",
+        act.kind(),
+        if act.links().is_some_and(reach_clients) { " with `clients`" } else { "" }
     );
     let visible = act.impairment().map(relays::require_visible).transpose();
     visible.map(drop).with_context(|| format!("{name} would have no effect"))

@@ -139,7 +139,7 @@ pub(crate) enum Tag {
     NeedsOneMachine,
     /// It does not work with relays.
     NeedsNamespaces,
-    /// It drops packets of clients.
+    /// It drops or delays packets of clients.
     BlocksClients,
     /// It may continue after its planned end, until its action is over.
     RunsInBackground,

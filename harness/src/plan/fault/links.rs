@@ -2,9 +2,11 @@
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
+use sandbox::network::fabric::CLIENTS;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::direction::Direction;
 use super::{ProcessSpec, Scene};
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultAct;
@@ -12,10 +14,6 @@ use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::shuffled;
 use crate::plan::suite::{Mistake, Step, Suite, known_nodes};
-
-/// The highest accepted rate in bits a second. At this rate, sending the shortest packet takes as
-/// long as its detour through the harness, so a higher one has no measurable effect.
-const RATE_MAX: u64 = 10_000_000;
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -33,13 +31,7 @@ pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), M
         return Err(Mistake::at(at, "has no effect on packets"));
     }
     let below = |name: &str| [at, &[name.into()]].concat();
-    how.validate().map_err(|nonsense| Mistake::at(&below(nonsense.part), nonsense.why))?;
-    if how.rate.is_some_and(|rate| rate > RATE_MAX) {
-        let message =
-            format!("is too high to have a measurable effect: at most {RATE_MAX} bits per second");
-        return Err(Mistake::at(&below("rate"), message));
-    }
-    Ok(())
+    how.validate().map_err(|nonsense| Mistake::at(&below(nonsense.part), nonsense.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -141,9 +133,23 @@ pub(crate) struct LinkSelection<'a> {
     pub(crate) common: ProcessSpec,
     pub(crate) shapes: &'a [Shape],
     pub(crate) groups: &'a [Vec<String>],
+    pub(crate) direction: Direction,
+    /// Whether the links are those between the clients and the chosen nodes.
+    pub(crate) clients: bool,
 }
 
-impl LinkSelection<'_> {
+impl<'a> LinkSelection<'a> {
+    /// Selects links between nodes, in both directions unless a shape has only one.
+    pub(crate) fn new(common: ProcessSpec, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
+        LinkSelection { common, shapes, groups, direction: Direction::Both, clients: false }
+    }
+
+    /// Whether the node with the most links can stand for the leader. Between two equal sides, it may be on the
+    /// wrong one for a direction.
+    pub(crate) fn draws_around_leader(&self) -> bool {
+        self.direction.is_both() || !self.common.at_once.is_one()
+    }
+
     /// `shapes_key` is the fault's name for `shapes`.
     pub(crate) fn validate(
         &self,
@@ -151,8 +157,19 @@ impl LinkSelection<'_> {
         suite: &Suite,
         at: &[Step],
     ) -> Result<(), Mistake> {
-        let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups } = self;
+        let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups, .. } = self;
         let below = |key: &str| [at, &[key.into()]].concat();
+        if self.clients {
+            if !groups.is_empty() || !shapes.is_empty() {
+                let other = if groups.is_empty() { shapes_key } else { "groups" };
+                return Err(Mistake::at(at, format!("takes `clients` or `{other}`, not both"))
+                    .help("`nodes` selects the nodes whose clients are affected"));
+            }
+            if !suite.cluster.hosts.is_empty() {
+                return Err(Mistake::at(&below("clients"), "needs all nodes on this machine"));
+            }
+            return Ok(());
+        }
         if suite.cluster.nodes < 2 {
             return Err(Mistake::at(at, "a single node has no links"));
         }
@@ -172,6 +189,15 @@ impl LinkSelection<'_> {
                     < shape.least_nodes() =>
                 {
                     "needs at least three nodes"
+                }
+                Shape::Shatter
+                | Shape::Bridge
+                | Shape::MajorityRing
+                | Shape::Random
+                | Shape::Swizzle
+                    if !self.direction.is_both() =>
+                {
+                    "does not have two sides, and so takes no `direction`"
                 }
                 Shape::Datacentre if !nodes.is_empty() => {
                     "isolates a data centre, and cannot target `nodes`"
@@ -204,13 +230,26 @@ impl LinkSelection<'_> {
     ) -> Grudge {
         let all = scene.suite.node_names();
         match (shape, &self.common.nodes[..]) {
-            _ if !self.groups.is_empty() => Grudge::split(self.groups),
-            (None, _) => Grudge::isolate_each(&self.common.victims(&scene.unreserved(), rng), &all),
-            (Some(shape), []) => cut(shape, scene, rng),
+            _ if self.clients => {
+                let mut common = self.common.clone();
+                if common.nodes.is_empty() {
+                    common.nodes = scene.suite.client_nodes();
+                }
+                self.direction
+                    .between(&common.victims(&scene.unreserved(), rng), &[CLIENTS.to_owned()])
+            }
+            _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
+            _ if let [first, others @ ..] = self.groups => {
+                self.direction.between(first, &others.concat())
+            }
+            (None, _) => {
+                self.direction.between(&self.common.victims(&scene.unreserved(), rng), &all)
+            }
+            (Some(shape), []) => self.direction.orient(cut(shape, scene, rng), None),
             (Some(shape), _)
                 if let Some(nodes) = self.subset(scene.suite, scene.follows_leader) =>
             {
-                grudge(shape, &nodes, rng)
+                self.direction.orient(grudge(shape, &nodes, rng), None)
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
@@ -224,7 +263,8 @@ impl LinkSelection<'_> {
                 let role =
                     role.filter(|it| shape != Shape::Isolate && it.len() >= shape.least_nodes());
                 let links = grudge(shape, &role.unwrap_or(all), rng);
-                links.renamed(swap(most_affected(&links).unwrap_or(node), node))
+                let links = links.renamed(swap(most_affected(&links).unwrap_or(node), node));
+                self.direction.orient(links, Some(node))
             }
         }
     }
@@ -234,7 +274,25 @@ impl LinkSelection<'_> {
 pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
     let count =
         |node: &str| links.pairs().filter(|(from, to)| *from == node || *to == node).count();
-    links.nodes().into_iter().rev().max_by_key(|node| count(node))
+    links.nodes().into_iter().filter(|it| *it != CLIENTS).rev().max_by_key(|node| count(node))
+}
+
+/// Returns whether these are links between clients and nodes.
+pub(crate) fn reach_clients(links: &Grudge) -> bool {
+    links.nodes().contains(CLIENTS)
+}
+
+/// Lists links: `n1 ↔ n2, n1 → n3`, or `n1 n2 → clients`.
+pub(crate) fn describe_links(links: &Grudge) -> String {
+    let nodes: Vec<&str> = links.nodes().into_iter().filter(|it| *it != CLIENTS).collect();
+    let has_requests = links.pairs().any(|(from, _)| from == CLIENTS);
+    let has_replies = links.pairs().any(|(_, to)| to == CLIENTS);
+    match (has_requests, has_replies) {
+        (false, false) => links.links(),
+        (true, true) => format!("{CLIENTS} ↔ {}", nodes.join(" ")),
+        (true, false) => format!("{CLIENTS} → {}", nodes.join(" ")),
+        (false, true) => format!("{} → {CLIENTS}", nodes.join(" ")),
+    }
 }
 
 /// Returns the renaming that puts two nodes in each other's place.

@@ -6,6 +6,7 @@
 //!
 //! An [`Act`] is plain data that is written to the plan. Each kind of fault is a module of `faults`.
 
+pub(crate) mod direction;
 mod interface;
 mod leader;
 pub(crate) mod links;

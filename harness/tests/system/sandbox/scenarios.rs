@@ -176,13 +176,46 @@ fn a_cut_on_top_of_an_impairment_cuts_and_healing_restores_the_kernels_path() {
             "a new packet must overtake a delayed one after healing"
         );
         assert_eq!(seen["then"], "under way when the link was healed");
-        assert_eq!(seen["carried"], "3 came, 1 cut, 2 delivered");
+        assert_eq!(
+            seen["carried"], "3 came, 1 cut, 1 delivered",
+            "a healed impairment counts no more packets"
+        );
         assert_eq!((&*seen["dropped_by_detour"], &*seen["dropped"]), ("0", "1"));
         assert_eq!((&*seen["sockets_before"], &*seen["sockets_impaired"]), ("0", "true"));
         assert_eq!(
             seen["unknown"],
             "failed to impair the link from n1 to n9: no such link in this network"
         );
+    }
+}
+
+#[test]
+fn multicast_and_broadcast_share_the_fate_of_their_link() {
+    for probe in everyone() {
+        let seen = probe.observe("groups");
+        for kind in ["multicast", "broadcast"] {
+            let heard = |name: &str| &*seen[&format!("{kind} {name}")];
+            assert_eq!(heard("n2"), "held, delayed, open port", "{seen:?}");
+            assert_eq!(
+                heard("n3"),
+                "cut, held, delayed, cut on a host, blocked port, open port",
+                "{seen:?}"
+            );
+            assert_eq!(heard("before release"), "WouldBlock", "{seen:?}");
+            assert!(heard("delay_ms").parse::<u64>().unwrap() >= 30, "{seen:?}");
+        }
+    }
+}
+
+#[test]
+fn each_direction_between_a_node_and_its_clients_can_be_delayed() {
+    for probe in everyone() {
+        let seen = probe.observe("late-clients");
+        for way in ["requests", "replies"] {
+            assert!(seen[&format!("{way}_us")].parse::<u64>().unwrap() >= 30_000, "{seen:?}");
+            assert_eq!(seen[&format!("{way}_packets")], "3", "{seen:?}");
+        }
+        assert_eq!(seen["between_nodes"], "now", "the bridge must still know the port of n1");
     }
 }
 

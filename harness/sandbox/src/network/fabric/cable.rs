@@ -3,6 +3,9 @@
 //! A cable is a veth pair whose far end is created inside the node's namespace, as `eth0`, so it
 //! never appears outside. Links are removed with the namespace that holds either end.
 //!
+//! One more cable, the inlet, has both ends outside the nodes. The detour sends the packets for clients into it,
+//! because a packet socket on the bridge itself can only send outwards.
+//!
 //! A netlink socket belongs to the namespace in which its thread was when it opened the socket. So
 //! a node's end is configured on a thread that moved there, with a small runtime of its own.
 
@@ -16,17 +19,38 @@ use nix::errno::Errno;
 use rtnetlink::packet_route::link::{InfoData, InfoVeth, LinkAttribute, LinkMessage};
 use rtnetlink::packet_route::route::RouteScope;
 use rtnetlink::{
-    Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth, RouteMessageBuilder,
+    Handle, LinkBridge, LinkBridgePort, LinkMessageBuilder, LinkUnspec, LinkVeth,
+    RouteMessageBuilder,
 };
 
 use super::{FabricError, HARNESS_ADDRESS, within_network};
+use crate::network::nftables::Port;
 
 const BRIDGE: &str = "schism0";
 const CABLE: &str = "cable";
+/// The end of the inlet that is not on the bridge.
+const INLET: &str = "inlet";
 /// Set explicitly. Otherwise the kernel would change the address with each new port, and invalidate
 /// the nodes' ARP entries.
-const BRIDGE_MAC: [u8; 6] = [0x02, 0x66, 0, 0, 0, 254];
+const BRIDGE_MAC: Mac = mac(254);
 const PREFIX_BITS: u8 = 24;
+
+pub(super) type Mac = [u8; 6];
+
+const fn mac(number: u8) -> Mac {
+    [0x02, 0x66, 0, 0, 0, number]
+}
+
+/// How a node or the clients are attached to the bridge.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Attachment {
+    pub(super) port: Port,
+    pub(super) mac: Mac,
+    /// The number of the interface on which a packet socket sees its frames.
+    pub(super) tap: u32,
+    /// The number of the interface through which a packet socket reaches it.
+    pub(super) outlet: u32,
+}
 
 /// The `eth0` of a node.
 #[derive(Clone, Debug)]
@@ -100,6 +124,21 @@ impl Netlink {
         link.map(|link| link.header.index).ok_or_else(|| failed(rtnetlink::Error::RequestFailed))
     }
 
+    /// Creates the inlet. The bridge sends nothing to it, and does not take it for the port of the nodes whose
+    /// frames it carries.
+    async fn add_inlet(&self, bridge: u32) -> Result<Port, FabricError> {
+        let name = format!("{CABLE}0");
+        let doing = || "create the veth pair for delayed replies".to_owned();
+        self.add(LinkVeth::new(&name, INLET).controller(bridge).up().build(), doing()).await?;
+        let index = self.index(&name).await?;
+        let port = LinkBridgePort::new(index).learning(false);
+        let port = port.flood(false).mcast_flood(false).bcast_flood(false).build();
+        let changed = self.handle.link().set_port(port).execute().await;
+        changed.map_err(|source| FabricError::Link { doing: doing(), source })?;
+        self.set_up(INLET, None).await?;
+        Ok(Port(index))
+    }
+
     /// Adds a direct route to `neighbour`, or else the default route.
     async fn add_route(&self, link: &str, neighbour: Option<Ipv4Addr>) -> Result<(), FabricError> {
         let route =
@@ -144,6 +183,9 @@ fn is_ours(link: &LinkMessage) -> bool {
 pub(super) struct Bridge {
     netlink: Netlink,
     index: u32,
+    pub(super) clients: Attachment,
+    /// The end of the inlet that is on the bridge.
+    pub(super) inlet: Port,
 }
 
 impl Bridge {
@@ -160,18 +202,20 @@ impl Bridge {
         netlink.add(bridge, "create the bridge of the run's network".into()).await?;
         netlink.set_up(BRIDGE, Some((address, PREFIX_BITS))).await?;
         let index = netlink.index(BRIDGE).await?;
-        Ok(Bridge { netlink, index })
+        let inlet = netlink.add_inlet(index).await?;
+        let outlet = netlink.index(INLET).await?;
+        let clients = Attachment { port: Port::LOCAL, mac: BRIDGE_MAC, tap: index, outlet };
+        Ok(Bridge { netlink, index, clients, inlet })
     }
 
     /// Creates a cable from the bridge into `network`, where it ends as `interface`.
-    /// Returns the interface number of the end at the bridge.
     pub(super) async fn connect_node(
         &self,
         number: u8,
         interface: &Interface,
         all: &[Interface],
         network: BorrowedFd<'_>,
-    ) -> Result<u32, FabricError> {
+    ) -> Result<Attachment, FabricError> {
         let (name, address) = (format!("{CABLE}{number}"), interface.address);
         if !share_subnet(address, HARNESS_ADDRESS, PREFIX_BITS) {
             self.netlink.add_route(BRIDGE, Some(address)).await?;
@@ -182,6 +226,7 @@ impl Bridge {
         }
         let far_end = LinkMessageBuilder::<LinkUnspec>::new()
             .name("eth0".to_owned())
+            .address(mac(number).to_vec())
             .setns_by_fd(network.as_raw_fd())
             .build();
         let cable = LinkVeth::new(&name, "eth0")
@@ -192,7 +237,8 @@ impl Bridge {
         self.netlink.add(cable, format!("create the veth pair to {address}")).await?;
         within_network(network, || set_up_node(interface, all))
             .map_err(|source| FabricError::Namespace { source })??;
-        self.netlink.index(&name).await
+        let index = self.netlink.index(&name).await?;
+        Ok(Attachment { port: Port(index), mac: mac(number), tap: index, outlet: index })
     }
 }
 

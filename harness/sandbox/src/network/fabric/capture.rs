@@ -34,8 +34,10 @@ pub struct Capture {
 impl Capture {
     /// Starts to write the traffic of `node` to `path`.
     pub fn start(fabric: &Fabric, node: &str, path: &Path) -> io::Result<Capture> {
-        let (tap, mut file) =
-            (Tap::open_unfiltered(fabric.place(node).cable)?, BufWriter::new(File::create(path)?));
+        let (tap, mut file) = (
+            Tap::open_unfiltered(fabric.place(node).attachment.tap)?,
+            BufWriter::new(File::create(path)?),
+        );
         write_words(
             &mut file,
             &[0xa1b2_c3d4, 0x0004_0002, 0, 0, FRAME_BYTES_MAX, LINKTYPE_ETHERNET],

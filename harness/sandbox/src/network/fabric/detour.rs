@@ -9,10 +9,9 @@
 //! wait for the result. So the thread shares no state and needs no locks. Without links to carry it
 //! has no sockets, holds no packets, and sleeps.
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
-use std::ops::Range;
 use std::os::fd::AsFd;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
@@ -23,12 +22,13 @@ use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::time::TimeSpec;
 
+use super::Pair;
 use super::fate::Passage;
 use super::link::{Carried, Link, Route};
 use super::packet::{Frame, OFFLOAD_BYTES};
 use super::tap::{Outlet, Tap, close_in_background};
+use super::waiting::Waiting;
 use crate::network::impairment::Impairment;
-use crate::network::nftables::Pair;
 
 /// The largest frame: 64 KiB of IP, and the headers before it.
 const FRAME_BYTES_MAX: usize = OFFLOAD_BYTES + 18 + 65_536;
@@ -54,13 +54,13 @@ pub(super) struct Detour {
 }
 
 impl Detour {
-    /// Starts the thread.
+    /// Starts the thread, which holds the packets of the pairs `held`.
     ///
     /// *Requires*: to be called in the network namespace that holds the cables.
-    pub(super) fn start() -> io::Result<Self> {
+    pub(super) fn start(held: Vec<Pair>) -> io::Result<Self> {
         let (errands, received) = channel();
         let (hears, bell) = io::pipe()?;
-        let carrier = Carrier::new()?;
+        let carrier = Carrier { held, ..Carrier::new()? };
         let work = move || carrier.work(&received, hears);
         let thread = std::thread::Builder::new().name("detour".into()).spawn(work)?;
         Ok(Detour { errands: Some(errands), bell, thread: Some(thread) })
@@ -96,50 +96,6 @@ impl Drop for Detour {
         }
     }
 }
-
-/// Copies of delayed packets: of one packet, or of adjacent ones with the same fate.
-#[derive(Debug)]
-struct Waiting {
-    due: Duration,
-    /// Ascending number that orders copies due at the same time by arrival.
-    turn: u64,
-    /// Numbers of the packets, in the order of arrival.
-    packets: Range<u64>,
-    arrived: Duration,
-    link: usize,
-    is_corrupt: bool,
-    bytes: Vec<u8>,
-}
-
-impl Waiting {
-    fn copies(&self) -> usize {
-        (self.packets.end - self.packets.start) as usize
-    }
-
-    fn rank(&self) -> (Duration, u64) {
-        (self.due, self.turn)
-    }
-}
-
-impl Ord for Waiting {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.rank().cmp(&other.rank())
-    }
-}
-
-impl PartialOrd for Waiting {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for Waiting {
-    fn eq(&self, other: &Self) -> bool {
-        self.rank() == other.rank()
-    }
-}
-
-impl Eq for Waiting {}
 
 /// The state of the detour's thread.
 #[derive(Debug)]
@@ -192,17 +148,17 @@ impl Carrier {
             self.frame = vec![0; FRAME_BYTES_MAX];
         }
         for (route, impairment) in routes {
-            let known = self.links.iter().position(|link| link.route.pair == route.pair);
+            let known = self.links.iter().position(|link| link.route.pair() == route.pair());
             let place = known.unwrap_or_else(|| {
-                self.links.push(Link::new(route, impairment));
+                self.links.push(Link::new(route));
                 self.links.len() - 1
             });
             let link = &mut self.links[place];
             if link.tap.is_none() {
-                let tap = Tap::open(link.route.from_cable, link.route.pair)?;
+                let tap = Tap::open(link.route.from, link.route.to)?;
                 self.taps.add(&tap, EpollEvent::new(EpollFlags::EPOLLIN, place as u64))?;
                 link.tap = Some(tap);
-                link.impairment = impairment;
+                self.impair(place, impairment);
             }
         }
         Ok(())
@@ -213,15 +169,16 @@ impl Carrier {
     pub(super) fn settle(&mut self, carried: &BTreeMap<Pair, Impairment>, cuts: &[Pair]) {
         let mut closed = Vec::new();
         for place in 0..self.links.len() {
-            let pair = self.links[place].route.pair;
+            let pair = self.links[place].route.pair();
             if let Some(impairment) = carried.get(&pair) {
-                self.links[place].impairment = *impairment;
+                self.impair(place, *impairment);
                 continue;
             }
             self.drain_tap(place);
             if cuts.contains(&pair) {
                 self.sever(place);
             }
+            self.impair(place, Impairment::default());
             if let Some(tap) = self.links[place].tap.take() {
                 // Closing it later would end this too, so an error does no harm.
                 let _ = self.taps.delete(&tap);
@@ -240,12 +197,26 @@ impl Carrier {
 
     /// Returns the totals of each pair so far.
     pub(super) fn carried(&mut self) -> Vec<(Pair, Carried)> {
-        self.links.iter_mut().map(|link| (link.route.pair, link.carried())).collect()
+        self.links.iter_mut().map(|link| (link.route.pair(), link.carried())).collect()
+    }
+
+    fn impair(&mut self, place: usize, impairment: Impairment) {
+        let now = self.now();
+        let link = &mut self.links[place];
+        let Some(horizon) = link.impair(impairment, now) else { return };
+        let mut waiting = std::mem::take(&mut self.waiting).into_vec();
+        for Reverse(copies) in &mut waiting {
+            if copies.link == place && copies.due > horizon && !copies.is_disowned {
+                copies.is_disowned = true;
+                link.disown(copies.copies());
+            }
+        }
+        self.waiting = waiting.into();
     }
 
     fn sever(&mut self, place: usize) {
         self.waiting.extend(self.parked.drain(..).map(Reverse));
-        let on_link = self.waiting.iter().filter(|Reverse(copies)| copies.link == place);
+        let on_link = self.waiting.iter().filter(|Reverse(it)| it.link == place && !it.is_disowned);
         let copies = on_link.map(|Reverse(copies)| copies.copies()).sum();
         self.waiting.retain(|Reverse(copies)| copies.link != place);
         self.links[place].sever(copies);
@@ -341,6 +312,7 @@ impl Carrier {
                 arrived: now,
                 link: place,
                 is_corrupt: passage.turned.is_some(),
+                is_disowned: false,
                 bytes,
             }));
         }
@@ -356,16 +328,18 @@ impl Carrier {
             && let Some(Reverse(due)) = self.waiting.pop()
         {
             let link = &mut self.links[due.link];
-            if self.held.contains(&link.route.pair) {
+            if self.held.contains(&link.route.pair()) {
                 self.parked.push(due);
                 continue;
             }
             let outlet = self.outlet.as_ref().expect("the outlet must be open while packets wait");
-            if outlet.send(link.route.to_cable, &due.bytes).is_ok() {
-                let delay = self.began.elapsed().saturating_sub(due.arrived);
-                link.depart(due.packets, delay, due.is_corrupt);
-            } else {
-                link.overflow(due.copies());
+            match outlet.send(link.route.to.outlet, &due.bytes) {
+                _ if due.is_disowned => {}
+                Ok(()) => {
+                    let delay = self.began.elapsed().saturating_sub(due.arrived);
+                    link.depart(due.packets, delay, due.is_corrupt);
+                }
+                Err(_) => link.overflow(due.copies()),
             }
             if self.spare.len() < SPARE_MAX {
                 self.spare.push(due.bytes);

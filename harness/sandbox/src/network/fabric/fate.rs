@@ -97,6 +97,27 @@ impl Line {
         Fate::Passes(first, second)
     }
 
+    /// Returns whether earlier packets are still entering the link.
+    pub(super) fn is_busy(&self, now: Duration) -> bool {
+        self.entered > now
+    }
+
+    /// Forgets the waits that only an earlier impairment explains. Returns when a packet that arrives `now` is due
+    /// at the latest: copies that are due later no longer hold up others.
+    pub(super) fn adapt(
+        &mut self,
+        earlier: &Impairment,
+        next: &Impairment,
+        now: Duration,
+    ) -> Duration {
+        if earlier.rate != next.rate {
+            self.entered = now;
+        }
+        let horizon = self.entered.max(now) + next.delay + next.jitter;
+        self.last_due = self.last_due.min(horizon);
+        horizon
+    }
+
     /// Records that `copies` copies have left the link.
     pub(super) fn leave(&mut self, copies: usize) {
         self.under_way -= copies;
@@ -116,13 +137,14 @@ impl Line {
         let sending = it.rate.map_or(Duration::ZERO, |rate| time_to_send(bytes, rate));
         self.entered = self.entered.max(now) + sending;
         let due = if dice.reorder < it.reorder {
-            self.entered
+            self.entered + it.kept_delay
         } else {
             let delay = it.delay.saturating_sub(it.jitter) + it.jitter.mul_f64(2.0 * dice.jitter);
             let mut due = self.entered + delay;
             // An earlier packet that still waits has drawn the time of the next burst.
             if due > self.last_due {
-                due += it.tail_at(dice.jitter);
+                // Overlapping faults may have both, which must be independent.
+                due += it.tail_at(if it.jitter.is_zero() { dice.jitter } else { dice.bit });
             }
             self.last_due = due.max(self.last_due + sending);
             self.last_due
@@ -251,6 +273,16 @@ mod tests {
                 .zip(&arrivals)
                 .all(|((due, _), (now, _))| { *due == *now || *due == *now + ms(20) })
         );
+    }
+
+    #[test]
+    fn reordered_packets_keep_the_delay_of_another_fault() {
+        let reordering = Impairment { reorder: 0.5, delay: ms(20), ..Impairment::default() };
+        let both = reordering.and(Impairment { delay: ms(300), ..Impairment::default() });
+        let arrivals = every_ms(100);
+        let due = due(&fates(&both, 1, &arrivals), &arrivals);
+        let delays = due.iter().zip(&arrivals).map(|((due, _), (now, _))| due.saturating_sub(*now));
+        assert_eq!(delays.collect::<std::collections::BTreeSet<_>>(), [ms(300), ms(320)].into());
     }
 
     #[test]

@@ -1,11 +1,9 @@
 //! The packet filter of a run's bridge.
 
-use std::net::Ipv4Addr;
-
 use netlink_packet_netfilter::NetfilterProtoFamily::Bridge;
 
-use super::FabricError;
-use crate::network::nftables::{Netfilter, Pair, bridge};
+use super::{FabricError, Pair};
+use crate::network::nftables::{Netfilter, Port, bridge};
 
 /// The filter of a run's bridge, in the network namespace of the thread that loaded it.
 #[derive(Debug)]
@@ -13,11 +11,11 @@ pub(super) struct Filter(Netfilter);
 
 impl Filter {
     /// Loads the filter of a network with these pairs, of which none is cut yet.
-    pub(super) fn load(pairs: &[Pair]) -> Result<Self, FabricError> {
+    pub(super) fn load(pairs: &[Pair], inlet: Port) -> Result<Self, FabricError> {
         let failed =
             |source| FabricError::Filter { doing: "load a packet filter for the bridge", source };
         let mut netfilter = Netfilter::open().map_err(failed)?;
-        netfilter.commit(bridge::install(pairs)).map_err(failed)?;
+        netfilter.commit(bridge::install(pairs, inlet)).map_err(failed)?;
         Ok(Filter(netfilter))
     }
 
@@ -39,6 +37,5 @@ impl Filter {
 ///
 /// *Requires*: a temporary namespace.
 pub(crate) fn try_filter() -> Result<(), FabricError> {
-    let [from, to] = [1, 2].map(|number| Ipv4Addr::new(10, 66, 0, number));
-    Filter::load(&[Pair { from, to }]).map(drop)
+    Filter::load(&[Pair { from: Port(1), to: Port(2) }], Port(3)).map(drop)
 }

@@ -6,14 +6,15 @@ use std::time::Duration;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
+use super::Pair;
+use super::cable::Attachment;
 use super::fate::{Fate, Line, Passage};
 use super::tap::Tap;
 use crate::network::impairment::Impairment;
-use crate::network::nftables::Pair;
 
 /// What the detour did with the packets of a directed pair of nodes since the fabric was built.
 ///
-/// Except for packets that are still delayed, `packets + duplicated == lost + overflowed + cut +
+/// Except for packets that are still delayed or have outlasted their impairment, `packets + duplicated == lost + overflowed + cut +
 /// delivered`. (`overflowed` may be slightly higher, because a tap can miss whole frames before
 /// they are split into packets.)
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,24 +39,31 @@ pub struct Carried {
     pub overflowed: u64,
     /// Copies that were still delayed when their pair was cut.
     pub cut: u64,
+    /// Packets that waited for earlier ones because of a limited rate.
+    #[serde(default)]
+    pub throttled: u64,
 }
 
-/// The cables from which packets of a pair are taken and to which they are sent, as interface
-/// numbers.
+/// The sender and the receiver of a link.
 #[derive(Debug)]
 pub(super) struct Route {
-    pub(super) pair: Pair,
-    pub(super) from_cable: u32,
-    pub(super) to_cable: u32,
+    pub(super) from: Attachment,
+    pub(super) to: Attachment,
     /// Source of the link's random numbers.
     pub(super) random: ChaCha8Rng,
+}
+
+impl Route {
+    pub(super) fn pair(&self) -> Pair {
+        Pair { from: self.from.port, to: self.to.port }
+    }
 }
 
 /// A directed link that is or was impaired.
 #[derive(Debug)]
 pub(super) struct Link {
     pub(super) route: Route,
-    pub(super) impairment: Impairment,
+    impairment: Impairment,
     /// Open while the detour carries the pair.
     pub(super) tap: Option<Tap>,
     line: Line,
@@ -65,10 +73,10 @@ pub(super) struct Link {
 }
 
 impl Link {
-    pub(super) fn new(route: Route, impairment: Impairment) -> Self {
+    pub(super) fn new(route: Route) -> Self {
         Link {
             route,
-            impairment,
+            impairment: Impairment::default(),
             tap: None,
             line: Line::default(),
             latest: 0,
@@ -76,10 +84,23 @@ impl Link {
         }
     }
 
+    /// Applies `impairment` from `now` on. If that is a change, returns the time after which no copy is due unless
+    /// an earlier impairment has delayed it.
+    pub(super) fn impair(&mut self, impairment: Impairment, now: Duration) -> Option<Duration> {
+        let earlier = std::mem::replace(&mut self.impairment, impairment);
+        (earlier != impairment).then(|| self.line.adapt(&earlier, &impairment, now))
+    }
+
+    /// Removes copies from the link's queue and totals, although they are still under way.
+    pub(super) fn disown(&mut self, copies: usize) {
+        self.line.leave(copies);
+    }
+
     /// Records a packet from the sender. Returns the copies that will be delivered.
     pub(super) fn arrive(&mut self, now: Duration, bytes: usize) -> impl Iterator<Item = Passage> {
         let carried = &mut self.carried;
         carried.packets += 1;
+        carried.throttled += u64::from(self.line.is_busy(now));
         let fate = self.line.decide(&self.impairment, &mut self.route.random, now, bytes);
         let copies = match fate {
             Fate::Passes(first, second) => [Some(first), second],
@@ -125,15 +146,16 @@ impl Link {
 
 #[cfg(test)]
 mod tests {
-    use std::net::Ipv4Addr;
-
     use super::*;
+    use crate::network::nftables::Port;
     use crate::seed::Seed;
 
     fn link(impairment: Impairment) -> Link {
-        let pair = Pair { from: Ipv4Addr::new(10, 66, 0, 1), to: Ipv4Addr::new(10, 66, 0, 2) };
-        let random = Seed(1).stream("link");
-        Link::new(Route { pair, from_cable: 1, to_cable: 2, random }, impairment)
+        let end = |index| Attachment { port: Port(index), mac: [0; 6], tap: index, outlet: index };
+        let mut link =
+            Link::new(Route { from: end(1), to: end(2), random: Seed(1).stream("link") });
+        link.impair(impairment, Duration::ZERO);
+        link
     }
 
     #[test]
@@ -159,6 +181,30 @@ mod tests {
             [it.lost, it.duplicated, it.overflowed, it.cut, it.delivered].iter().all(|&n| n > 0)
         );
         assert_eq!(it.packets + it.duplicated, it.lost + it.overflowed + it.cut + it.delivered);
+    }
+
+    #[test]
+    fn an_impairment_inherits_no_wait_from_the_one_before() {
+        let now = Duration::from_secs(1);
+        let brief = Impairment { delay: Duration::from_millis(10), ..Impairment::default() };
+        for healed in [
+            Impairment { delay: Duration::from_secs(10), ..Impairment::default() },
+            Impairment { rate: Some(1000), ..Impairment::default() },
+        ] {
+            let mut link = link(healed.and(brief));
+            assert!(link.arrive(now, 1500).all(|copy| copy.due > now * 10));
+            link.impair(brief, now);
+            assert_eq!(link.arrive(now, 1500).next().map(|copy| copy.due), Some(now + brief.delay));
+        }
+    }
+
+    #[test]
+    fn only_packets_that_exceed_the_rate_count_as_throttled() {
+        let mut link = link(Impairment { rate: Some(100_000_000), ..Impairment::default() });
+        for micros in [0, 1000, 2000, 2001, 2002] {
+            assert_eq!(link.arrive(Duration::from_micros(micros), 1500).count(), 1);
+        }
+        assert_eq!(link.carried().throttled, 2);
     }
 
     #[test]

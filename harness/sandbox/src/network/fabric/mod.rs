@@ -12,23 +12,23 @@
 //! ```
 //!
 //! Clients connect to nodes from the bridge itself, a path that the forward hook does not see. The
-//! input and output hooks drop their packets if a partition names `clients`.
+//! input and output hooks treat their packets alike, for links that name `clients`.
 //!
-//! **Cuts drop IPv4 packets only.** A rule looks up source and destination address, which are
-//! adjacent in the header. ARP passes on purpose: otherwise the kernel would mark neighbours as
+//! **Cuts drop IPv4 packets only**, also multicast and broadcast ones: a rule looks up the two
+//! ports of the bridge. ARP passes on purpose: otherwise the kernel would mark neighbours as
 //! failed, and keep nodes apart for a second or more after healing. So a cut differs from a pulled
-//! plug, which silences ARP too. IPv6 would bypass the rules, so the bridge forwards none between
-//! nodes. The rules are stateless: an established TCP stream stalls, as in a real partition, and is
+//! plug, which silences ARP too. The detour cannot carry IPv6, so the bridge passes
+//! none. The rules are stateless: an established TCP stream stalls, as in a real partition, and is
 //! not reset.
 //!
 //! **Impaired links use a detour.** Not every kernel has netem, and an ordinary user cannot load
 //! it. So a rule drops the packets of a directed pair with an [`Impairment`] in the kernel, and the
-//! `detour` delivers them: late, twice, corrupted or not at all. All other traffic (other links,
-//! ARP, clients) stays in the kernel, without extra cost. A pair that is cut *and* impaired is cut.
+//! `detour` delivers them: late, twice, corrupted or not at all. All other traffic (other links and
+//! ARP) stays in the kernel, without extra cost. A pair that is cut *and* impaired is cut.
 //! When an impairment begins, the detour listens before the kernel's path is closed, and when it
 //! ends, that path is opened before the detour stops. So a few packets may arrive twice, but none
 //! is lost. Packets that are still delayed arrive when they are due, after newer ones that took the
-//! direct path.
+//! direct path. They hold up no packet of a later impairment, and do not count for it.
 //!
 //! **Evidence.** Each directed pair has a counter in the kernel, created with the fabric, of the
 //! packets that cuts dropped. Cuts neither create nor remove counters, so [`Fabric::dropped`]
@@ -48,6 +48,7 @@ mod filter;
 mod link;
 mod packet;
 mod tap;
+mod waiting;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -68,8 +69,9 @@ use crate::isolation::namespaces::new_network;
 use crate::network::NODES_MAX;
 use crate::network::grudge::Grudge;
 use crate::network::impairment::Impairment;
-use crate::network::nftables::Pair;
+use crate::network::nftables::{self, Port};
 use crate::seed::Seed;
+use cable::Attachment;
 pub(crate) use cable::try_link_kinds;
 use detour::{Carrier, Detour};
 use filter::Filter;
@@ -85,12 +87,14 @@ const LOOK_AGAIN: Duration = Duration::from_millis(1);
 /// How long a new link may take until the first packet passes.
 const LINK_DEADLINE: Duration = Duration::from_secs(10);
 
+/// A directed link.
+type Pair = nftables::Pair<Port>;
+
 /// A node's connection to the network.
 #[derive(Debug)]
 struct Place {
     address: Ipv4Addr,
-    /// Interface number of the cable's end at the bridge.
-    cable: u32,
+    attachment: Attachment,
     network: OwnedFd,
 }
 
@@ -98,9 +102,12 @@ struct Place {
 #[derive(Debug)]
 pub struct Fabric {
     places: BTreeMap<String, Place>,
+    /// The nodes and then the clients.
+    endpoints: Vec<(String, Attachment)>,
     seed: Seed,
     filter: Filter,
     cuts: Vec<Pair>,
+    held: Vec<Pair>,
     /// Impairments by pair. Those of cut pairs are kept, and apply again when the cut ends.
     impairments: BTreeMap<Pair, Impairment>,
     /// Started with the first impairment.
@@ -130,17 +137,21 @@ impl Fabric {
         for (number, interface) in (1u8..).zip(nodes) {
             let Interface { node, address, .. } = interface.clone();
             let network = new_network().map_err(|source| FabricError::Namespace { source })?;
-            let cable = bridge.connect_node(number, interface, nodes, network.as_fd()).await?;
-            if places.insert(node.clone(), Place { address, cable, network }).is_some() {
+            let attachment = bridge.connect_node(number, interface, nodes, network.as_fd()).await?;
+            if places.insert(node.clone(), Place { address, attachment, network }).is_some() {
                 return Err(FabricError::NamedTwice { node });
             }
         }
-        let filter = Filter::load(&pairs(&places))?;
+        let endpoints = places.iter().map(|(name, place)| (name.clone(), place.attachment));
+        let endpoints: Vec<_> = endpoints.chain([(CLIENTS.to_owned(), bridge.clients)]).collect();
+        let filter = Filter::load(&pairs(&endpoints), bridge.inlet)?;
         let fabric = Fabric {
             places,
+            endpoints,
             seed,
             filter,
             cuts: Vec::new(),
+            held: Vec::new(),
             impairments: BTreeMap::new(),
             detour: None,
         };
@@ -202,13 +213,13 @@ impl Fabric {
     ) -> Result<(), FabricError> {
         let addressed = impairments.iter().map(|((from, to), impairment)| {
             let refuse = |why| FabricError::Impairment { from: from.clone(), to: to.clone(), why };
-            impairment.validate().map_err(|nonsense| refuse(nonsense.to_string()))?;
-            match (self.places.get(from), self.places.get(to)) {
+            impairment.validate_sum().map_err(|nonsense| refuse(nonsense.to_string()))?;
+            match (self.attachment(from), self.attachment(to)) {
                 (Some(_), Some(_)) if from == to => {
                     Err(refuse("both ends are the same node".to_owned()))
                 }
                 (Some(sender), Some(receiver)) => {
-                    Ok((Pair { from: sender.address, to: receiver.address }, *impairment))
+                    Ok((Pair { from: sender.port, to: receiver.port }, *impairment))
                 }
                 _ => Err(refuse("no such link in this network".to_owned())),
             }
@@ -219,8 +230,9 @@ impl Fabric {
 
     /// Holds the packets of exactly these links. *Requires* that each has an impairment, which may be empty.
     pub fn set_held(&mut self, links: &Grudge) -> Result<(), FabricError> {
-        let pairs = self.addressed(links)?;
+        self.held = self.addressed(links)?;
         if let Some(detour) = &self.detour {
+            let pairs = self.held.clone();
             detour.ask(|carrier| carrier.hold(pairs));
         }
         Ok(())
@@ -264,7 +276,7 @@ impl Fabric {
         let routes: Vec<_> = detours.iter().map(|(pair, it)| (self.route(*pair), *it)).collect();
         let detour = match self.detour.take() {
             Some(detour) => detour,
-            None => Detour::start().map_err(failed)?,
+            None => Detour::start(self.held.clone()).map_err(failed)?,
         };
         let detour = self.detour.insert(detour);
         detour.ask(move |carrier| carrier.listen(routes)).map_err(failed)
@@ -278,9 +290,13 @@ impl Fabric {
     }
 
     fn route(&self, pair: Pair) -> Route {
-        let (from, to) = self.named(pair);
-        let random = self.seed.stream(&format!("link/{from}/{to}"));
-        Route { pair, from_cable: self.place(&from).cable, to_cable: self.place(&to).cable, random }
+        let (sender, from) = self.endpoint(pair.from);
+        let (receiver, to) = self.endpoint(pair.to);
+        Route {
+            from: *from,
+            to: *to,
+            random: self.seed.stream(&format!("link/{sender}/{receiver}")),
+        }
     }
 
     /// Returns the packets dropped by cuts since the fabric was built, for each pair `(from, to)`
@@ -292,19 +308,24 @@ impl Fabric {
 
     fn addressed(&self, grudge: &Grudge) -> Result<Vec<Pair>, FabricError> {
         let find = |node: &str| {
-            let endpoint = endpoints(&self.places).find(|(name, _)| *name == node);
-            endpoint.map(|it| it.1).ok_or_else(|| FabricError::NoSuchNode { node: node.into() })
+            let port = self.attachment(node).map(|it| it.port);
+            port.ok_or_else(|| FabricError::NoSuchNode { node: node.into() })
         };
         let pairs = grudge.pairs();
         pairs.map(|(from, to)| Ok(Pair { from: find(from)?, to: find(to)? })).collect()
     }
 
+    fn attachment(&self, name: &str) -> Option<Attachment> {
+        self.endpoints.iter().find(|(it, _)| it == name).map(|(_, attachment)| *attachment)
+    }
+
+    fn endpoint(&self, port: Port) -> &(String, Attachment) {
+        let endpoint = self.endpoints.iter().find(|(_, it)| it.port == port);
+        endpoint.expect("pairs are made from endpoints, which are never removed")
+    }
+
     fn named(&self, pair: Pair) -> (String, String) {
-        let name = |address| {
-            let owner = endpoints(&self.places).find(|it| it.1 == address);
-            owner.expect("pairs are made from places, which are never removed").0.to_owned()
-        };
-        (name(pair.from), name(pair.to))
+        (self.endpoint(pair.from).0.clone(), self.endpoint(pair.to).0.clone())
     }
 
     /// Waits until all links are up, which the kernel does shortly after it was told to. A refused
@@ -333,16 +354,10 @@ impl Fabric {
     }
 }
 
-/// Returns the names and addresses of the nodes and the clients.
-fn endpoints(places: &BTreeMap<String, Place>) -> impl Iterator<Item = (&str, Ipv4Addr)> {
-    let nodes = places.iter().map(|(name, place)| (name.as_str(), place.address));
-    nodes.chain([(CLIENTS, HARNESS_ADDRESS)])
-}
-
 /// Returns all directed pairs of different endpoints.
-fn pairs(places: &BTreeMap<String, Place>) -> Vec<Pair> {
-    let addresses = || endpoints(places).map(|(_, address)| address);
-    let all = addresses().flat_map(|from| addresses().map(move |to| Pair { from, to }));
+fn pairs(endpoints: &[(String, Attachment)]) -> Vec<Pair> {
+    let ports = || endpoints.iter().map(|(_, attachment)| attachment.port);
+    let all = ports().flat_map(|from| ports().map(move |to| Pair { from, to }));
     all.filter(|pair| pair.from != pair.to).collect()
 }
 

@@ -20,7 +20,8 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockType, recv, setsockopt, socket, sockopt,
 };
 
-use crate::network::nftables::Pair;
+use super::cable::{Attachment, Mac};
+use crate::network::nftables::Port;
 
 /// Receive buffer of a tap, for a reader that is late. Without privileges the kernel grants less.
 const BUFFER_BYTES: usize = 16 << 20;
@@ -32,15 +33,17 @@ const CLOSERS_MAX: usize = 16;
 pub(super) struct Tap(OwnedFd);
 
 impl Tap {
-    /// Listens on the sender's cable, given by its interface number.
-    pub(super) fn open(cable: u32, pair: Pair) -> io::Result<Self> {
+    /// Listens for the packets that the bridge would pass from one to the other.
+    pub(super) fn open(from: Attachment, to: Attachment) -> io::Result<Self> {
         let tap = Tap::unbound()?;
         set(&tap.0, libc::SOL_PACKET, libc::PACKET_VNET_HDR, &1)?;
-        set(&tap.0, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, &1)?;
-        tap.filter(&mut only(pair))?;
+        // The frames of clients leave their interface, and those of a node arrive at its cable.
+        let ignores_outgoing = c_int::from(from.port != Port::LOCAL);
+        set(&tap.0, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, &ignores_outgoing)?;
+        tap.filter(&mut only(from.mac, to.mac))?;
         // The socket receives nothing before it is bound, so that the filter applies from the first
         // packet on.
-        bind(&tap.0, cable)?;
+        bind(&tap.0, from.tap)?;
         Ok(tap)
     }
 
@@ -195,22 +198,27 @@ fn set<T>(socket: &OwnedFd, level: c_int, option: c_int, value: &T) -> io::Resul
     Ok(Errno::result(changed).map(drop)?)
 }
 
-/// `BPF_LD | BPF_H | BPF_ABS`, `BPF_LD | BPF_W | BPF_ABS`, `BPF_JMP | BPF_JEQ | BPF_K`, `BPF_RET | BPF_K`.
-const LOAD_HALF: u16 = 0x28;
-const LOAD_WORD: u16 = 0x20;
-const JUMP_IF_EQUAL: u16 = 0x15;
-const RETURN: u16 = 0x06;
+const LOAD_BYTE: u16 = (libc::BPF_LD | libc::BPF_B | libc::BPF_ABS) as u16;
+const LOAD_HALF: u16 = (libc::BPF_LD | libc::BPF_H | libc::BPF_ABS) as u16;
+const LOAD_WORD: u16 = (libc::BPF_LD | libc::BPF_W | libc::BPF_ABS) as u16;
+const JUMP_IF_EQUAL: u16 = (libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K) as u16;
+const JUMP_IF_SET: u16 = (libc::BPF_JMP | libc::BPF_JSET | libc::BPF_K) as u16;
+const RETURN: u16 = (libc::BPF_RET | libc::BPF_K) as u16;
 
-/// Accepts complete IPv4 packets of this pair, and nothing else.
-fn only(pair: Pair) -> [sock_filter; 8] {
+/// Accepts the IPv4 frames of `from` that are addressed to `to` or to a group. The addresses on a bridge differ in
+/// their last four bytes.
+fn only(from: Mac, to: Mac) -> [sock_filter; 10] {
     let unless = |expected, skip| sock_filter { code: JUMP_IF_EQUAL, jt: 0, jf: skip, k: expected };
+    let last_word = |[_, _, word @ ..]: Mac| u32::from_be_bytes(word);
     [
         statement(LOAD_HALF, 12),
-        unless(0x0800, 5),
-        statement(LOAD_WORD, 26),
-        unless(pair.from.to_bits(), 3),
-        statement(LOAD_WORD, 30),
-        unless(pair.to.to_bits(), 1),
+        unless(0x0800, 7),
+        statement(LOAD_WORD, 8),
+        unless(last_word(from), 5),
+        statement(LOAD_BYTE, 0),
+        sock_filter { code: JUMP_IF_SET, jt: 2, jf: 0, k: 1 },
+        statement(LOAD_WORD, 2),
+        unless(last_word(to), 1),
         statement(RETURN, u32::MAX),
         statement(RETURN, 0),
     ]

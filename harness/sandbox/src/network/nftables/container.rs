@@ -95,7 +95,8 @@ impl TrafficCounter {
     /// Whether it has received nothing. For a server, the replies to its own requests do not count.
     pub(crate) fn is_idle(&mut self, is_server: bool) -> io::Result<bool> {
         for set in [CLIENT_REQUESTS, if is_server { PEER_CONNECTIONS } else { PEER_PACKETS }] {
-            if self.0.counts_of(set, Inet)?.into_iter().any(|(_, packets)| packets > 0) {
+            if self.0.counts_of::<Ipv4Addr>(set, Inet)?.into_iter().any(|(_, packets)| packets > 0)
+            {
                 return Ok(false);
             }
         }

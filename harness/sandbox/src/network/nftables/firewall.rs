@@ -9,6 +9,7 @@
 //!         tcp sport 22 accept
 //!         tcp dport 22 accept
 //!         @nh,96,64 @leased  @nh,96,64 @dropped  drop
+//!         meta pkttype != host  ip saddr . OWN @leased  ip saddr . OWN @dropped  drop
 //! } }
 //! ```
 //!
@@ -27,13 +28,14 @@ use std::time::{Duration, Instant};
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_EXCL};
 use netlink_packet_netfilter::NetfilterProtoFamily::IPv4;
 use netlink_packet_netfilter::nftables::{
-    Expressions, InetHookNumber, MetaKey, NfTablesMessage, Operator, TableAttribute, TableFlags,
-    TableMessage,
+    DataAttribute, Expressions, Immediate, InetHookNumber, MetaKey, NfTablesMessage, Operator,
+    Register, TableAttribute, TableFlags, TableMessage,
 };
 
 use super::message::batch;
 use super::rule::{
-    ACCEPT, CHAIN, add, chain, compare, conclude, delete_chain, drop_pairs, load_bytes, load_meta,
+    ACCEPT, ADDRESSES_OFFSET, CHAIN, NETWORK_HEADER, add, chain, compare, conclude, delete_chain,
+    drop_listed, drop_pairs, load_bytes, load_meta, match_group_packets,
 };
 use super::set::Set;
 use super::{Netfilter, Pair, TABLE};
@@ -79,7 +81,7 @@ impl Firewall {
         ];
         let open =
             open_ports.iter().flat_map(|&port| on_port(PROTOCOL_TCP, port, &[conclude(ACCEPT)]));
-        let rules = open.chain([drop_pairs(&[Set::Leased, Set::Dropped])]);
+        let rules = open.chain(drop_from(own, &[Set::Leased, Set::Dropped]));
         changes.extend(rules.map(|rule| (add(CHAIN, rule), NLM_F_CREATE | NLM_F_APPEND)));
         let mut netfilter = Netfilter::open()?;
         netfilter.commit(batch(IPv4, changes))?;
@@ -112,7 +114,7 @@ impl Firewall {
 
     /// Returns how many packets from each peer were dropped.
     pub fn dropped(&mut self) -> io::Result<Vec<(Ipv4Addr, u64)>> {
-        let counts = self.netfilter.counts(IPv4)?;
+        let counts = self.netfilter.counts::<Ipv4Addr>(IPv4)?;
         Ok(counts.into_iter().map(|(pair, packets)| (pair.from, packets)).collect())
     }
 
@@ -128,14 +130,15 @@ impl Firewall {
             return Err(io::Error::other(format!("port {port} is used for SSH")));
         }
         let (set, name) = (Set::Port(fault), Set::Port(fault).name());
-        let drop = if is_leased {
+        let drops = if is_leased {
             self.apply()?;
-            drop_pairs(&[Set::Supervised, set])
+            drop_from(self.own, &[Set::Supervised, set])
         } else {
-            drop_pairs(&[set])
+            drop_from(self.own, &[set])
         };
-        let rules =
-            [PROTOCOL_TCP, PROTOCOL_UDP].into_iter().flat_map(|it| on_port(it, port, &drop));
+        let rules = [PROTOCOL_TCP, PROTOCOL_UDP]
+            .into_iter()
+            .flat_map(|protocol| drops.iter().flat_map(move |drop| on_port(protocol, port, drop)));
         let created =
             [chain(&name, InetHookNumber::LocalIn), set.make(), set.add(&pairs(peers, self.own))];
         let changes = created.into_iter().chain(rules.map(|rule| add(&name, rule)));
@@ -150,7 +153,7 @@ impl Firewall {
             return Ok(BTreeMap::new());
         }
         let set = Set::Port(fault);
-        let counts = self.netfilter.counts_of(set, IPv4)?;
+        let counts = self.netfilter.counts_of::<Ipv4Addr>(set, IPv4)?;
         self.netfilter
             .commit(batch(IPv4, vec![(delete_chain(&set.name()), 0), (set.delete(), 0)]))?;
         Ok(counts.into_iter().map(|(pair, packets)| (pair.from, packets)).collect())
@@ -170,6 +173,20 @@ impl Firewall {
 
 pub(super) fn pairs(peers: &[Ipv4Addr], to: Ipv4Addr) -> Vec<Pair> {
     peers.iter().map(|&from| Pair { from, to }).collect()
+}
+
+/// Returns rules that drop packets from the senders that are paired with `own` in all of these sets: the packets
+/// addressed to `own`, and those addressed to a group.
+fn drop_from(own: Ipv4Addr, sets: &[Set]) -> [Vec<Expressions>; 2] {
+    let to_own = Pair { from: Ipv4Addr::UNSPECIFIED, to: own };
+    let load_sender = vec![
+        Expressions::Immediate(vec![
+            Immediate::DestinationRegister(Register::Reg1),
+            Immediate::Data(DataAttribute::Value(to_own.bytes())),
+        ]),
+        load_bytes(NETWORK_HEADER, ADDRESSES_OFFSET, 4),
+    ];
+    [drop_pairs(sets), [match_group_packets(), drop_listed(load_sender, sets)].concat()]
 }
 
 /// Returns two rules that apply `action` to packets from and to `port`.

@@ -16,6 +16,8 @@ pub(super) const DROP: u32 = 0;
 /// `NFT_PAYLOAD_NETWORK_HEADER`.
 pub(super) const NETWORK_HEADER: u32 = 1;
 pub(super) const ADDRESSES_OFFSET: u32 = 12;
+/// The type of a packet that is addressed to this host alone.
+const PACKET_HOST: u8 = 0;
 
 /// Returns the message that creates the chain at `hook`. It accepts what no rule drops.
 pub(super) fn chain(name: &str, hook: InetHookNumber) -> NfTablesMessage {
@@ -48,17 +50,34 @@ pub(super) fn add(chain: &str, rule: Vec<Expressions>) -> NfTablesMessage {
 
 /// Drops packets whose pair is in all of these sets.
 pub(super) fn drop_pairs(sets: &[Set]) -> Vec<Expressions> {
-    [match_pairs(sets), vec![conclude(DROP)]].concat()
+    drop_listed(load_addresses(), sets)
+}
+
+/// Drops packets for which `load` gives a pair that is in all of these sets.
+pub(super) fn drop_listed(load: Vec<Expressions>, sets: &[Set]) -> Vec<Expressions> {
+    [load, look_up(sets), vec![conclude(DROP)]].concat()
 }
 
 /// Goes on with the rule only if the packet's pair is in all of these sets.
 pub(super) fn match_pairs(sets: &[Set]) -> Vec<Expressions> {
-    let look_up = |set: &Set| {
+    [load_addresses(), look_up(sets)].concat()
+}
+
+/// Source and destination are adjacent in an IPv4 header, so one load gives a directed pair.
+fn load_addresses() -> Vec<Expressions> {
+    vec![load_bytes(NETWORK_HEADER, ADDRESSES_OFFSET, 8)]
+}
+
+fn look_up(sets: &[Set]) -> Vec<Expressions> {
+    let in_set = |set: &Set| {
         Expressions::Lookup(vec![Lookup::Set(set.name()), Lookup::SourceRegister(Register::Reg1)])
     };
-    let mut rule = vec![load_bytes(NETWORK_HEADER, ADDRESSES_OFFSET, 8)];
-    rule.extend(sets.iter().map(look_up));
-    rule
+    sets.iter().map(in_set).collect()
+}
+
+/// Goes on with the rule only for multicast and broadcast packets.
+pub(super) fn match_group_packets() -> Vec<Expressions> {
+    vec![load_meta(MetaKey::PacketType), compare(Operator::NotEqual, vec![PACKET_HOST])]
 }
 
 pub(super) fn load_bytes(header: u32, offset: u32, bytes: u32) -> Expressions {

@@ -24,14 +24,14 @@ use netlink_packet_netfilter::nftables::{
     SetDescription, SetElementAttribute, SetElementList, SetElementMessage, SetFlags, SetMessage,
 };
 
-use super::{LEASE, Pair, TABLE};
+use super::{End, LEASE, Pair, TABLE};
 use crate::network::NODES_MAX;
 
 /// Number of directed pairs between the largest number of nodes and the clients.
 const PAIRS_MAX: u32 = (NODES_MAX * (NODES_MAX + 1)) as u32;
 const PAIR_BYTES: u32 = 8;
 /// Two IPv4 addresses, in the type numbers of `nft`. The kernel only stores this, for tools that
-/// list the set.
+/// list the set. On a bridge, they show the numbers of ports as addresses.
 const TYPE_OF_PAIRS: u32 = 7 << 6 | 7;
 /// `struct nfgenmsg`, before the attributes of each message.
 const FAMILY_BYTES: usize = 4;
@@ -101,8 +101,8 @@ impl Set {
     }
 
     /// Returns the message that adds pairs.
-    pub(super) fn add(self, pairs: &[Pair]) -> NfTablesMessage {
-        let element = |pair: &Pair| {
+    pub(super) fn add<E: End>(self, pairs: &[Pair<E>]) -> NfTablesMessage {
+        let element = |pair: &Pair<E>| {
             let key = DataAttribute::Value(pair.bytes());
             ListAttribute::Element(vec![SetElementAttribute::Key(key)])
         };
@@ -136,7 +136,7 @@ impl Set {
 ///
 /// It iterates over the received bytes without copying, because fifty nodes have 2550 pairs, and
 /// each fault reads them twice.
-pub(super) fn counted(listed: &[u8]) -> impl Iterator<Item = (Pair, u64)> {
+pub(super) fn counted<E: End>(listed: &[u8]) -> impl Iterator<Item = (Pair<E>, u64)> {
     let elements = listed.get(FAMILY_BYTES..).and_then(|it| attribute(it, ELEMENTS));
     attributes(elements.unwrap_or_default()).filter_map(|(_, element)| {
         let key = attribute(attribute(element, ELEMENT_KEY)?, DATA_VALUE)?;
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn a_pair_without_a_counter_is_not_counted() {
         let listed = [vec![7, 0, 0, 0], wire(&Set::Cut.add(&[pair(1, 2)]))].concat();
-        assert_eq!(counted(&listed).count(), 0);
+        assert_eq!(counted::<Ipv4Addr>(&listed).count(), 0);
     }
 
     /// The length of an attribute has 16 bits, and an overflow would not be reported.

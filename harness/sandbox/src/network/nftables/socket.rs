@@ -12,9 +12,9 @@ use netlink_packet_core::{
 use netlink_packet_netfilter::{NetfilterMessage, NetfilterProtoFamily};
 use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_NETFILTER};
 
-use super::Pair;
 use super::message::{Message, message};
 use super::set::{self, Set};
+use super::{End, Pair};
 
 /// The packet filter of the network namespace in which it was opened.
 #[derive(Debug)]
@@ -58,18 +58,18 @@ impl Netfilter {
     }
 
     /// Returns how many packets each pair has lost to cuts since the table of `family` was created.
-    pub(in crate::network) fn counts(
+    pub(in crate::network) fn counts<E: End>(
         &mut self,
         family: NetfilterProtoFamily,
-    ) -> io::Result<Vec<(Pair, u64)>> {
+    ) -> io::Result<Vec<(Pair<E>, u64)>> {
         self.counts_of(Set::Dropped, family)
     }
 
-    pub(super) fn counts_of(
+    pub(super) fn counts_of<E: End>(
         &mut self,
         set: Set,
         family: NetfilterProtoFamily,
-    ) -> io::Result<Vec<(Pair, u64)>> {
+    ) -> io::Result<Vec<(Pair<E>, u64)>> {
         let first = self.send(vec![message(family, 0, set.list().into(), NLM_F_DUMP)])?;
         let mut counts = Vec::new();
         while let Some(datagram) = self.receive()? {

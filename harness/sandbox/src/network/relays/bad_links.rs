@@ -7,6 +7,9 @@
 //! queue before the link (rate)  +  delay ± jitter  +  retransmission timeouts, doubled for each loss in a row
 //! ```
 //!
+//! When the impairment of a link changes, a waiting chunk is due no later than if it had been sent again then.
+//! Otherwise a healed fault would hold up the rest of its stream.
+//!
 //! Packets that are duplicated, reordered or corrupted would make no difference to a node, so these
 //! impairments are refused before the run, see [`require_visible`].
 //!
@@ -20,7 +23,8 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
-use tokio::time::Instant;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
 
 use super::RelayError;
 use super::gates::Pair;
@@ -46,20 +50,29 @@ pub fn require_visible(how: &Impairment) -> Result<(), RelayError> {
 
 /// Every link that is or was impaired.
 #[derive(Debug, Default)]
-pub(super) struct BadLinks(Mutex<BTreeMap<Pair, BadLink>>);
+pub(super) struct BadLinks {
+    links: Mutex<BTreeMap<Pair, BadLink>>,
+    changed: Notify,
+}
 
 /// A chunk on an impaired link.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Passage {
     came: Instant,
     /// When its last packet arrives.
-    pub(super) due: Instant,
+    due: Instant,
+    /// The number of changes that the link had when `due` was set.
+    changes: u64,
+    bytes: usize,
     packets: u64,
 }
 
 #[derive(Debug)]
 struct BadLink {
     how: Impairment,
+    /// How often `how` has changed, and when it last did.
+    changes: u64,
+    changed: Instant,
     random: ChaCha8Rng,
     /// When everything sent before has entered the link.
     entered: Option<Instant>,
@@ -70,7 +83,7 @@ struct BadLink {
 
 impl BadLinks {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Pair, BadLink>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Replaces all impairments. A link that was never impaired before gets its random numbers from
@@ -82,13 +95,25 @@ impl BadLinks {
     ) {
         let mut links = self.lock();
         for (pair, link) in &mut *links {
-            link.how = impairments.remove(pair).unwrap_or_default();
+            link.impair(impairments.remove(pair).unwrap_or_default());
         }
         for (pair, how) in impairments {
-            let random = random(pair);
-            let link =
-                BadLink { how, random, entered: None, burst: None, carried: Carried::default() };
-            links.insert(pair, link);
+            links.insert(pair, BadLink::new(how, random(pair)));
+        }
+        self.changed.notify_waiters();
+    }
+
+    /// Waits until a chunk is due.
+    pub(super) async fn wait(&self, link: Pair, mut passage: Passage) {
+        loop {
+            let changed = self.changed.notified();
+            if let Some(link) = self.lock().get_mut(&link) {
+                link.revise(&mut passage);
+            }
+            tokio::select! {
+                () = sleep_until(passage.due) => return,
+                () = changed => {}
+            }
         }
     }
 
@@ -114,12 +139,48 @@ impl BadLinks {
 }
 
 impl BadLink {
+    fn new(how: Impairment, random: ChaCha8Rng) -> Self {
+        let changed = Instant::now();
+        BadLink {
+            how,
+            changes: 0,
+            changed,
+            random,
+            entered: None,
+            burst: None,
+            carried: Carried::default(),
+        }
+    }
+
+    fn impair(&mut self, how: Impairment) {
+        if how != self.how {
+            self.how = how;
+            self.changes += 1;
+            self.changed = Instant::now();
+            self.entered = None;
+            self.burst = None;
+        }
+    }
+
+    /// Applies a change of the impairment to a waiting chunk.
+    fn revise(&mut self, passage: &mut Passage) {
+        if passage.changes != self.changes {
+            let carried = self.carried;
+            passage.due = passage.due.min(self.enter(self.changed, passage.bytes).due);
+            passage.changes = self.changes;
+            self.carried = carried;
+        }
+    }
+
     fn enter(&mut self, now: Instant, bytes: usize) -> Passage {
         let Impairment { delay, jitter, rate, .. } = self.how;
         let packets = bytes.div_ceil(PAYLOAD_BYTES);
         let bits = 8.0 * (bytes + packets * HEADER_BYTES) as f64;
         let sending =
             rate.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(bits / rate as f64));
+        let is_busy = self.entered.is_some_and(|entered| entered > now);
+        let waiting = if is_busy { packets } else { packets.saturating_sub(1) };
+        self.carried.throttled += rate.map_or(0, |_| waiting as u64);
         let entered = self.entered.map_or(now, |entered| entered.max(now)) + sending;
         self.entered = Some(entered);
         let delay =
@@ -127,7 +188,13 @@ impl BadLink {
         let arrival = self.next_burst(entered + delay);
         let sent_again = (0..packets).map(|_| self.lose()).max().unwrap_or_default();
         self.carried.packets += packets as u64;
-        Passage { came: now, due: arrival + sent_again, packets: packets as u64 }
+        Passage {
+            came: now,
+            due: arrival + sent_again,
+            changes: self.changes,
+            bytes,
+            packets: packets as u64,
+        }
     }
 
     /// Returns when the link delivers a chunk that is `ready`.
@@ -160,12 +227,23 @@ mod tests {
     }
 
     fn link(how: Impairment) -> BadLink {
-        BadLink {
-            how,
-            random: Seed(1).stream("link"),
-            entered: None,
-            burst: None,
-            carried: Carried::default(),
+        BadLink::new(how, Seed(1).stream("link"))
+    }
+
+    #[test]
+    fn a_healed_impairment_holds_up_no_chunk_beyond_the_remaining_one() {
+        let brief = Impairment { delay: ms(10), ..Impairment::default() };
+        for healed in [
+            Impairment { delay: ms(50_000), ..Impairment::default() },
+            Impairment { loss: 1.0, ..Impairment::default() },
+            Impairment { rate: Some(1000), ..Impairment::default() },
+        ] {
+            let mut link = link(healed.and(brief));
+            let mut waiting = link.enter(Instant::now(), 10_000);
+            link.impair(brief);
+            link.revise(&mut waiting);
+            assert_eq!(waiting.due, link.changed + ms(10), "{healed}");
+            assert_eq!(link.enter(link.changed, 100).due, link.changed + ms(10), "{healed}");
         }
     }
 

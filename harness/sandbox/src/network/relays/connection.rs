@@ -22,7 +22,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest, Ready};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::mpsc::{self, Receiver, Sender};
-use tokio::time::{sleep_until, timeout};
+use tokio::time::timeout;
 
 use super::Links;
 use super::bad_links::Passage;
@@ -123,7 +123,7 @@ impl Way<'_> {
     async fn deliver(self, mut arriving: Receiver<Chunk>, mut to: WriteHalf<'_>) {
         while let Some((bytes, passage)) = arriving.recv().await {
             if let Some(passage) = passage {
-                sleep_until(passage.due).await;
+                self.links.bad.wait(self.link, passage).await;
             }
             if self.send(&bytes, &to).await.is_err() {
                 return;

@@ -15,6 +15,9 @@ use crate::plan::impairment::Impairment;
 
 /// Size of an Ethernet frame with a TCP acknowledgement, in bits.
 const PACKET_BITS_MIN: u64 = 66 * 8;
+/// Above this rate in bits per second, sending the shortest packet takes less time than its detour. A limit then shows
+/// only in packets that exceed it.
+const SLOW_RATE_MAX: u64 = 10_000_000;
 /// If so many events are expected, the probability that none occurs is one in half a billion.
 const SURE: f64 = 20.0;
 
@@ -52,6 +55,7 @@ fn describe(sum: &Carried) -> Vec<(&'static str, u64)> {
         ("packets doubled", sum.duplicated),
         ("packets overtaken", sum.overtaken),
         ("packets corrupted", sum.corrupted),
+        ("packets throttled", sum.throttled),
         ("packets dropped for a full queue", sum.overflowed),
     ];
     let mean = sum.delay_us.checked_div(sum.delivered).map(|mean| ("mean delay in µs", mean));
@@ -81,6 +85,7 @@ fn combined(one: Carried, other: Carried, with: fn(u64, u64) -> u64) -> Carried 
         delay_us: with(one.delay_us, other.delay_us),
         overflowed: with(one.overflowed, other.overflowed),
         cut: with(one.cut, other.cut),
+        throttled: with(one.throttled, other.throttled),
     }
 }
 
@@ -95,8 +100,10 @@ fn has_shown(how: &Impairment, sum: &Carried) -> bool {
     };
     let was_late = !least.is_zero() && mean >= least;
     // With a limited rate, packets must take at least as long as sending the shortest one takes.
-    let sending = how.rate.map(|rate| Duration::from_nanos(PACKET_BITS_MIN * 1_000_000_000 / rate));
-    let was_slow = sending.is_some_and(|it| mean >= it || sum.overflowed > 0);
+    let sending = |rate| Duration::from_nanos(PACKET_BITS_MIN * 1_000_000_000 / rate);
+    let was_slow = how.rate.is_some_and(|rate| {
+        sum.throttled + sum.overflowed > 0 || rate <= SLOW_RATE_MAX && mean >= sending(rate)
+    });
     let asked = [
         (how.loss, sum.lost),
         (how.duplicate, sum.duplicated),
@@ -160,6 +167,15 @@ mod tests {
         assert_eq!(json!(note), json!({ "packets": 50, "mean delay in µs": 50_000 }));
         let why = measured(50 * 100).expect_err("much too fast").to_string();
         assert!(why.contains("did not show the impairment 50ms ± 10ms"), "{why}");
+    }
+
+    #[test]
+    fn a_high_rate_has_an_effect_only_on_traffic_that_exceeds_it() {
+        let how = Impairment { rate: Some(1_000_000_000), ..Impairment::default() };
+        let light =
+            Carried { packets: 100, delivered: 100, delay_us: 100 * 60, ..Carried::default() };
+        assert!(!has_shown(&how, &light));
+        assert!(has_shown(&how, &Carried { throttled: 30, ..light }));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use harness::cluster::network::fabric::{Carried, Fabric};
+use harness::cluster::network::fabric::{CLIENTS, Carried, Fabric, HARNESS_ADDRESS};
 use harness::plan::grudge::Grudge;
 use harness::plan::impairment::Impairment;
 
@@ -32,6 +32,30 @@ pub(crate) async fn late() -> Result<()> {
     let it = of(&carried, "n1", "n2");
     say("delivered", it.delivered)?;
     say("mean_delay_us", it.delay_us / it.delivered.max(1))
+}
+
+/// Delays first the requests of clients to a node, and then its replies.
+pub(crate) async fn late_clients() -> Result<()> {
+    let mut fabric = Fabric::build(&names(2), SEED).await?;
+    let late = Impairment { delay: Duration::from_millis(30), ..Impairment::default() };
+    let n1 = datagrams(&fabric, "n1")?;
+    let n2 = datagrams(&fabric, "n2")?;
+    let client = UdpSocket::bind((HARNESS_ADDRESS, 0))?;
+    client.set_read_timeout(Some(DEADLINE))?;
+    // Both learn their addresses, so that ARP does not refresh what the bridge knows later.
+    time_one_way(&n2, &n1)?;
+    for (way, from, to, sender, receiver) in
+        [("requests", CLIENTS, "n1", &client, &n1), ("replies", "n1", CLIENTS, &n1, &client)]
+    {
+        fabric.set_impairments(&one(from, to, late))?;
+        time_one_way(receiver, sender)?;
+        time_one_way(&client, &n2)?;
+        let times = (0..3).map(|_| time_one_way(sender, receiver)).collect::<Result<Vec<_>>>()?;
+        say(&format!("{way}_us"), times.iter().min().context("three times")?.as_micros())?;
+        say(&format!("{way}_packets"), of(&fabric.carried(), from, to).packets)?;
+    }
+    n2.send_to(b"now", n1.local_addr()?)?;
+    say("between_nodes", heard(&n1)?)
 }
 
 /// Applies each impairment to a link of its own, and reports its effect on numbered datagrams and
@@ -204,7 +228,7 @@ pub(crate) async fn speed() -> Result<()> {
     Ok(())
 }
 
-fn one(from: &str, to: &str, impairment: Impairment) -> Links {
+pub(super) fn one(from: &str, to: &str, impairment: Impairment) -> Links {
     BTreeMap::from([((from.to_owned(), to.to_owned()), impairment)])
 }
 
@@ -217,7 +241,7 @@ fn packet_sockets() -> Result<usize> {
     Ok(std::fs::read_to_string("/proc/thread-self/net/packet")?.lines().skip(1).count())
 }
 
-async fn await_carried(
+pub(super) async fn await_carried(
     fabric: &Fabric,
     from: &str,
     to: &str,

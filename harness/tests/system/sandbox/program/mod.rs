@@ -8,6 +8,7 @@
 //! It also serves as a node: `sandbox_probe echo ADDRESS` is a server, and `sandbox_probe stubborn`
 //! ignores SIGTERM.
 
+mod groups;
 mod impaired;
 mod network;
 mod node;
@@ -90,6 +91,8 @@ async fn play(scenario: &str, inside: &Inside) -> Result<()> {
         "again" => network::again().await,
         "many" => network::many().await,
         "late" => impaired::late().await,
+        "late-clients" => impaired::late_clients().await,
+        "groups" => groups::faults().await,
         "faulty" => impaired::faulty().await,
         "broken-stream" => impaired::broken_stream().await,
         "rate" => impaired::rate().await,
