@@ -4,6 +4,7 @@ mod counter;
 mod datatype;
 mod objects;
 mod queue;
+mod retries;
 mod survey;
 mod unchecked;
 
@@ -28,7 +29,11 @@ use crate::properties::terms::Terms;
 
 /// Runs each of `checkers` on `history` and returns their findings in the same order.
 pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Finding> {
-    checkers.iter().map(|checker| checker.check(history)).collect()
+    let mut findings: Vec<_> = checkers.iter().map(|checker| checker.check(history)).collect();
+    for anomaly in findings.iter_mut().flat_map(|it| &mut it.anomalies) {
+        retries::suggest(history.ledger(), anomaly);
+    }
+    findings
 }
 
 /// Chooses the checkers that fit the operations in `history`, for a history that comes without a

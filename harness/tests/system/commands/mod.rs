@@ -14,6 +14,7 @@ mod operations;
 mod printable;
 mod profile;
 mod redis;
+mod retries;
 mod scale;
 mod security;
 mod snapshots;

@@ -1,0 +1,134 @@
+//! Suggests a retried update as the cause of a duplicate, or of a counter's surplus.
+//!
+//! A history does not show the retries of a driver, proxy or service, so this is a hint after the proof. It changes
+//! neither the verdict nor the counterexample.
+
+use std::cmp::Reverse;
+
+use crate::event::Function;
+use crate::finding::Anomaly;
+use crate::histories::prose::phrase;
+use crate::ledger::{Datum, Entry, Ledger};
+
+const CAUSE: &str = "applied twice, as happens if it is retried after its reply was lost";
+
+/// Appends the hint to the explanation of `anomaly`, if an update that was applied twice explains it.
+pub(super) fn suggest(ledger: &Ledger, anomaly: &mut Anomaly) {
+    let hint = match anomaly.name.as_str() {
+        "duplicated element" => Some(format!("The add may have been {CAUSE}.")),
+        "duplicated append" | "duplicate elements" => {
+            Some(format!("The append may have been {CAUSE}."))
+        }
+        "duplicate record" => Some(format!("The send may have been {CAUSE}.")),
+        "double dequeue" => {
+            Some(format!("Unless the queue delivered it again, the enqueue may have been {CAUSE}."))
+        }
+        "counter above its adds" | "counter below its adds" | "impossible sum" | "lost update" => {
+            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger))
+        }
+        _ => None,
+    };
+    anomaly.because.extend(hint.map(|it| format!(" {it}")));
+}
+
+/// An add with its amount, or a read with the change since the initial value.
+#[derive(Clone, Copy)]
+struct Sample<'h> {
+    /// The index of `entry` in the ledger.
+    index: u32,
+    entry: &'h Entry,
+    number: i128,
+}
+
+/// A counter of whole numbers, up to the result that a counterexample rejects.
+struct Counter<'h> {
+    wrong: Sample<'h>,
+    adds: Vec<Sample<'h>>,
+    reads: Vec<Sample<'h>>,
+}
+
+impl<'h> Counter<'h> {
+    fn of(ledger: &'h Ledger, anomaly: &Anomaly) -> Option<Counter<'h>> {
+        let line = anomaly.witness.iter().map(|it| it.invoked).max()?;
+        let index = ledger.entries().partition_point(|it| (it.invoked as usize) < line);
+        let last = ledger.entries().get(index)?;
+        let initial = whole(ledger.initial(last.key)).unwrap_or_default();
+        let result = |entry: &Entry| Some(whole(entry.replied()?)? - initial);
+        let wrong = Sample { index: index as u32, entry: last, number: result(last)? };
+        let mut counter = Counter { wrong, adds: Vec::new(), reads: Vec::new() };
+        let entries = (0..).zip(ledger.entries()).take_while(|(_, it)| !last.precedes(it));
+        for (index, entry) in entries.filter(|(_, it)| it.key == last.key) {
+            let sample = |number| Sample { index, entry, number };
+            match ledger.function(entry) {
+                Function::Add => counter.adds.push(sample(whole(entry.argument)?)),
+                Function::Read => counter.reads.extend(result(entry).map(sample)),
+                _ => {}
+            }
+        }
+        Some(counter)
+    }
+
+    /// Names the add that most likely explains the wrong result, if it counts twice.
+    fn hint(&self, ledger: &Ledger) -> Option<String> {
+        // With adds in both directions, a lost add is the plainer reason for a low result.
+        let sign = if self.adds.iter().any(|it| it.number > 0) { 1 } else { -1 };
+        let mut excess = sign * self.wrong.number;
+        let mut slack = 0;
+        for add in self.adds.iter().filter(|it| it.entry.may_have_happened()) {
+            let amount = sign * add.number;
+            let is_due = add.entry.precedes(self.wrong.entry);
+            excess -= if is_due { amount } else { amount.max(0) };
+            slack += if is_due { 0 } else { amount.abs() };
+        }
+        if excess <= 0 {
+            return None;
+        }
+        let fitting = || {
+            self.adds.iter().filter(|it| (excess..=excess + slack).contains(&(sign * it.number)))
+        };
+        let gains = self.lowest_gains(sign);
+        // A retry takes longer than other requests, and every later read shows it.
+        let likelihood = |add: &&Sample<'_>| {
+            let later = gains.partition_point(|(line, _)| *line > add.entry.completed);
+            let is_shown = gains[..later].last().is_none_or(|(_, gain)| *gain >= sign * add.number);
+            (is_shown, add.entry.completed_at().map(|it| it.saturating_sub(add.entry.began_at)))
+        };
+        let suspect = fitting().filter(|it| it.entry.may_have_happened()).max_by_key(likelihood)?;
+        let mut hint = format!(
+            "The result would be possible if one add was {CAUSE}. The likeliest is this: {}.",
+            phrase(&ledger.operation(suspect.index))
+        );
+        if fitting().any(|it| !it.entry.may_have_happened()) {
+            hint.push_str(
+                " An add that took effect although it was reported as failed would explain it too.",
+            );
+        }
+        Some(hint)
+    }
+
+    /// Returns the line of each read, the latest first, with the least by which it and the later reads exceed the
+    /// adds that were acknowledged before them.
+    fn lowest_gains(&self, sign: i128) -> Vec<(u32, i128)> {
+        let mut acked: Vec<_> = self.adds.iter().filter(|it| it.entry.is_ok()).collect();
+        acked.sort_by_key(|it| Reverse(it.entry.completed));
+        let mut due: i128 = acked.iter().map(|it| it.number).sum();
+        let mut acked = acked.into_iter().peekable();
+        let mut lowest = i128::MAX;
+        let mut gains = Vec::new();
+        for read in self.reads.iter().rev() {
+            while let Some(add) = acked.next_if(|it| !it.entry.precedes(read.entry)) {
+                due -= add.number;
+            }
+            lowest = lowest.min(sign * (read.number - due));
+            gains.push((read.entry.invoked, lowest));
+        }
+        gains
+    }
+}
+
+fn whole(datum: Datum) -> Option<i128> {
+    match datum {
+        Datum::Int(number) => Some(number.into()),
+        _ => None,
+    }
+}
