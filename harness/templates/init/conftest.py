@@ -6,14 +6,19 @@ def test_failover(cluster):
         host, port = cluster.nodes[leader]
 """
 
+import fcntl
 import json
 import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
+from pathlib import Path
 from typing import Any
 
 import pytest
+
+# Says whether the current test has the cluster to itself: "exclusive" or "shared".
+LOCK_VARIABLE = "SCHISM_PYTEST_LOCK"
 
 
 class Cluster:
@@ -59,11 +64,36 @@ class Cluster:
         return self.ctl("await", *event, "--timeout", timeout)
 
 
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
+    """Lets a test with `cluster` run alone, from its first fixture to its last.
+
+    The workers of pytest-xdist share one cluster, so a fault would reach their other tests too.
+    """
+    directory = os.environ.get("SCHISM_RUN_DIRECTORY")
+    # A second copy of this file, or a pytest that a test has started, must not wait for the first.
+    if directory is None or LOCK_VARIABLE in os.environ:
+        yield
+        return
+    is_exclusive = "cluster" in getattr(item, "fixturenames", ())
+    with Path(directory, "pytest.lock").open("a+b") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX if is_exclusive else fcntl.LOCK_SH)
+        os.environ[LOCK_VARIABLE] = "exclusive" if is_exclusive else "shared"
+        try:
+            yield
+        finally:
+            os.environ.pop(LOCK_VARIABLE, None)
+            # A process that the test has forked would keep the lock.
+            fcntl.flock(lock, fcntl.LOCK_UN)
+
+
 @pytest.fixture
 def cluster() -> Iterator[Cluster]:
     """The running cluster. It is healed after each test, also after one that fails."""
     if "SCHISM_CLUSTER" not in os.environ:
         pytest.fail("this test needs a cluster: schism up TARGET -- pytest", pytrace=False)
+    if os.environ.get(LOCK_VARIABLE) == "shared" and "PYTEST_XDIST_WORKER" in os.environ:
+        pytest.fail("under xdist, name `cluster` as an argument of the test or of a fixture", pytrace=False)
     running = Cluster()
     yield running
     running.ctl("resume-clients", "all")
