@@ -8,7 +8,7 @@ fail() { printf 'error: %s\n' "$*" >&2; exit 254; }
 [[ $NAME =~ ^[A-Za-z0-9][A-Za-z0-9_-]*$ ]] || fail "the input \`name\` takes letters, digits, - and _"
 [[ ${SHARD:=1/1} =~ ^[0-9]+/[0-9]+$ ]] || fail "the input \`shard\` takes two numbers, such as 2/4"
 case $COMMAND in
-    run | explore | swarm | crash-points | sweep | matrix | bench | compare | selftest | bisect | demo) ;;
+    run | explore | swarm | crash-points | sweep | matrix | bench | compare | selftest | bisect | demo | up) ;;
     replay | check | report | shrink | merge) ;;
     *) fail "the input \`command\` takes a command with a verdict, such as run, crash-points or merge" ;;
 esac

@@ -58,5 +58,5 @@ if [ "$command" = run ]; then
     [ "${#suites[@]}" -gt 0 ] || fail "the input \`suites\` names no suite"
     exec schism run "${arguments[@]}" "${options[@]}" -- "${suites[@]}"
 fi
-# The arguments come last, because `crash-points` takes a command after `--`.
+# The arguments come last, because `crash-points` and `up` take a command after `--`.
 exec schism "$command" "${options[@]}" "${suites[@]/#-/./-}" "${arguments[@]}"

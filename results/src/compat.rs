@@ -33,7 +33,7 @@ impl Style {
 
 impl Status {
     #[doc(hidden)]
-    #[deprecated = "lacks `Known`; use `Status::IN_ORDER`"]
+    #[deprecated = "lacks `Known` and `Passed`; use `Status::IN_ORDER`"]
     pub const ALL: [Status; 7] = [
         Status::Invalid,
         Status::Error,

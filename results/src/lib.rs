@@ -56,6 +56,7 @@ pub use report::render::{
     render_with_known,
 };
 pub use report::verdict_text::{brief_verdict_text, findings_text, remedies_text, verdict_text};
+pub use run::command::CommandResult;
 pub use run::directory::{
     DirectoryError, RunDirectory, mark_as_latest, write_atomically, write_report,
 };

@@ -137,6 +137,15 @@ impl FaultWindow {
     /// The name of the evidence which says how long a restarted node took to answer.
     pub const ANSWERED_MS: &str = "ms until it answered";
 
+    /// The name of the evidence that holds the label by which `schism ctl` knows the fault.
+    pub const LABEL: &str = "ctl label";
+
+    /// Returns what identifies the fault in logs and reports: its label in `schism ctl`, or else its number.
+    pub fn name(&self) -> String {
+        let label = self.evidence.get(Self::LABEL).and_then(|it| it.as_str());
+        label.map_or_else(|| self.fault.to_string(), str::to_owned)
+    }
+
     /// Returns what a change of members waited for when the harness gave up on it, if it did.
     pub fn incomplete(&self) -> Option<&str> {
         self.evidence.get(Self::NOT_COMPLETE)?.as_str()

@@ -8,7 +8,14 @@ use results::shell_word;
 
 /// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
 pub(super) fn command_line() -> String {
+    command_line_with(&[])
+}
+
+/// Returns [`command_line`] with further `options`, which precede a `--`.
+pub(super) fn command_line_with(options: &[String]) -> String {
     let mut words = std::env::args_os().skip(1).collect_vec();
+    let end = words.iter().take_while(|it| *it != "--").count();
+    words.splice(end..end, options.iter().map(OsString::from));
     let is_results = |word: &OsString| word.as_encoded_bytes().starts_with(b"--results");
     if let Some(at) = words.iter().take_while(|it| *it != "--").position(is_results) {
         let length = if words[at] == "--results" { 2 } else { 1 };
@@ -22,7 +29,8 @@ pub(super) fn arguments() -> String {
     quote(std::env::args_os().skip(1))
 }
 
-fn quote(words: impl Iterator<Item = OsString>) -> String {
+/// Joins `words` for a shell.
+pub(super) fn quote(words: impl Iterator<Item = OsString>) -> String {
     let mut words = words.map(|word| {
         let word = word.to_string_lossy();
         // A comma needs no quotes, and lists are easier to read without them.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, anyhow};
 use checker::{Finding, Verdict};
 use clap::Args;
+use results::batch::Status;
 use results::printable::one_line;
 
 use super::check::{JudgeArguments, render};
@@ -77,8 +78,12 @@ fn report_history(
         reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
     reproduction.keep_violations(&mut findings);
     let verdict = render(&directory, &info, &plan, &history, &findings, arguments.judge)?;
-    reporter.add_run(directory.path(), &source);
-    Ok(verdict)
+    // The user's command under `up` may be the only result.
+    Ok(match reporter.add_run(directory.path(), &source) {
+        Some(Status::Passed) => Verdict::Valid,
+        Some(Status::Invalid) => Verdict::Invalid,
+        _ => verdict,
+    })
 }
 
 /// Writes the JUnit file. The other reports need a history.

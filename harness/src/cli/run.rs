@@ -129,10 +129,11 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     result.map(|code| with_known_failures(code, status))
 }
 
-/// Returns the exit code of a run. Known failures can make the status of an invalid run better than its verdict.
+/// Returns the exit code of a run. Its status is better than its verdict after only known failures, and if the
+/// user's command under `up` is its only result and has passed.
 pub(super) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
     match status {
-        Some(Status::Known) => exit_code(Verdict::Valid),
+        Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),
         Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),
         _ => code,
     }

@@ -56,6 +56,7 @@ impl<'r> Conductor<'r> {
             .not_checked
             .iter()
             .try_for_each(|it| recorder.not_checked(it))?;
+        idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process();
         supervisor.cluster.supervising(clients.can_connect()).await??;
         supervisor.find_primary().await;

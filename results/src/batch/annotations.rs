@@ -11,7 +11,7 @@ impl Report {
     /// Returns the annotations. A valid result has only [those of its scope](Report::scope_annotations).
     pub fn annotations(&self) -> Vec<Annotation> {
         let severity = match self.conclusion {
-            Conclusion::Valid => return self.scope_annotations(),
+            Conclusion::Valid | Conclusion::Passed => return self.scope_annotations(),
             Conclusion::Unknown => Severity::Warning,
             Conclusion::Incomplete | Conclusion::Invalid => Severity::Error,
         };

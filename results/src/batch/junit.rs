@@ -104,7 +104,7 @@ fn case(run: &Run, description: String) -> ((&Run, TestCase), usize) {
 
 fn outcome(status: Status, message: &str) -> TestCaseStatus {
     let mut outcome = TestCaseStatus::non_success(match status {
-        Status::Valid | Status::Known => return TestCaseStatus::success(),
+        Status::Valid | Status::Known | Status::Passed => return TestCaseStatus::success(),
         Status::Invalid => NonSuccessKind::Failure,
         _ => NonSuccessKind::Error,
     });

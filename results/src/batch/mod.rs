@@ -55,7 +55,7 @@ const MESSAGE_CHARS: usize = 600;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Conclusion {
-    /// Every run is valid, or shows only known failures.
+    /// Every run is valid, or shows only known failures. Commands under `schism up` have passed.
     Valid,
     /// No run is invalid, but one is unknown, or the time limit left no time for it.
     Unknown,
@@ -63,6 +63,8 @@ pub enum Conclusion {
     Incomplete,
     /// A run is invalid, or a required known failure did not occur.
     Invalid,
+    /// There are only commands under `schism up`, and all have passed. No property was checked.
+    Passed,
 }
 
 /// All that the reports of a batch show.
@@ -86,6 +88,7 @@ impl Conclusion {
     fn word(self) -> &'static str {
         match self {
             Conclusion::Valid => "Valid",
+            Conclusion::Passed => "Passed",
             Conclusion::Unknown => "Unknown",
             Conclusion::Incomplete => "Incomplete",
             Conclusion::Invalid => "Invalid",

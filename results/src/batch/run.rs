@@ -10,6 +10,7 @@ use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
 use crate::counterexample::context::KeyContext;
 use crate::known::KnownOutcome;
 use crate::report::verdict_text::{AS_JSON, in_full};
+use crate::run::command::CommandResult;
 use crate::run::exercised::Exercised;
 use crate::run::summary::Summary;
 use crate::text::plain::{Style, shorten};
@@ -85,6 +86,25 @@ impl Run {
             fingerprint: None,
             scope: Scope::default(),
         }
+    }
+
+    /// Returns the case of the user's command in a run of `schism up`, if it had one.
+    pub fn of_command(summary: &Summary) -> Option<Run> {
+        let command = summary.command.as_ref()?;
+        let info = &summary.run;
+        let mut case = Run::new(&info.suite, info.seed, command.status(), &info.repeat);
+        case.case = Some(command.name());
+        if !command.has_passed() {
+            case.message = command.sentence();
+        }
+        if summary.sole_command().is_some() {
+            case.duration_ms = summary.duration_ms;
+            case.scope.not_checked.clone_from(&summary.not_checked);
+            case.scope
+                .not_checked
+                .push(format!("{}, because no workload ran", CommandResult::NOT_CHECKED));
+        }
+        Some(case)
     }
 
     /// Sets the scope of a checked run and, unless it is valid, the message and the details.

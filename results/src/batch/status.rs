@@ -23,6 +23,8 @@ pub enum Status {
     Valid,
     /// Only known failures occurred.
     Known,
+    /// The user's command under `schism up` succeeded. That is no verdict on the cluster.
+    Passed,
 }
 
 impl Status {
@@ -36,11 +38,12 @@ impl Status {
         Status::Missing,
         Status::Known,
         Status::Valid,
+        Status::Passed,
     ];
 
     /// Whether a run with this status lets a job pass.
     pub fn is_success(self) -> bool {
-        matches!(self, Status::Valid | Status::Known)
+        matches!(self, Status::Valid | Status::Known | Status::Passed)
     }
 
     /// Returns the name of the status in reports.
@@ -54,6 +57,7 @@ impl Status {
             Status::Missing => "missing",
             Status::Valid => "valid",
             Status::Known => "known",
+            Status::Passed => "passed",
         }
     }
 }

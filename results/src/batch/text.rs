@@ -27,7 +27,7 @@ impl Report {
     /// Renders the conclusion, the suites and the first failed runs.
     pub fn text(&self, style: Style) -> String {
         let colour = match self.conclusion {
-            Conclusion::Valid => Verdict::Valid,
+            Conclusion::Valid | Conclusion::Passed => Verdict::Valid,
             Conclusion::Unknown | Conclusion::Incomplete => Verdict::Unknown,
             Conclusion::Invalid => Verdict::Invalid,
         };

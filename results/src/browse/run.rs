@@ -3,6 +3,7 @@
 use checker::Verdict;
 use jiff::Timestamp;
 
+use crate::run::command::CommandResult;
 use crate::run::summary::{Counts, Summary};
 use crate::text::display_name;
 
@@ -95,12 +96,14 @@ impl ListedRun {
             faults: summary.faults.len(),
             kinds,
         };
+        let interruption = summary.run.interrupted.then(|| "interrupted".to_owned());
+        let command = summary.command.as_ref().map(CommandResult::sentence);
         ListedRun {
             state: State::Judged(summary.verdict),
             suite: summary.run.suite.clone(),
             seed: Some(summary.run.seed),
             started: Some(summary.run.started),
-            notes: Vec::from_iter(summary.run.interrupted.then(|| "interrupted".to_owned())),
+            notes: interruption.into_iter().chain(command).collect(),
             figures: Some(figures),
             ..ListedRun::unfinished(path)
         }

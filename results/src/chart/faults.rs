@@ -41,8 +41,8 @@ fn fault_rows(node: &String, run: Run<'_>) -> Vec<Vec<Bar>> {
     for fault in run.faults.iter().filter(|it| it.nodes.is_empty() || it.nodes.contains(node)) {
         let Some((begin, end)) = run.period_of(fault) else { continue };
         let Evidence { head, parts } = Evidence::of(&fault.evidence);
-        let kind = display_name::fault(&fault.kind);
-        let label = format!("{} {kind} {}", fault.fault, fault.description.replace(' ', "\u{a0}"));
+        let label =
+            format!("{} {}", wording::fault_title(fault), fault.description.replace(' ', "\u{a0}"));
         let tooltip = tooltip((begin, end), &format!("fault {label}\n{head}\n{parts}"));
         let bar = Bar { begin, end, class: class_of(fault), label, tooltip };
         match rows.iter_mut().find(|row| row.last().is_some_and(|last| last.end <= begin)) {

@@ -202,13 +202,13 @@ fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {
         let (left, right) = (warp.at(begin), warp.at(end));
         let told = format!(
             "fault {}, {}: {}",
-            fault.fault,
+            fault.name(),
             display_name::fault(&fault.kind),
             fault.description
         );
         let band = Rect { x: left, y: TOP - 4.0, width: right - left, height: height + 4.0 };
         svg.rect("band", band, Some(&told));
-        let words = format!("{} {}", fault.fault, display_name::fault(&fault.kind));
+        let words = wording::fault_title(fault);
         let right = left + 4.0 + words.chars().count() as f64 * LETTER;
         if left >= taken && right <= WIDTH {
             svg.text("band-number", (left + 4.0, TOP - 10.0), Anchor::Start, &words);

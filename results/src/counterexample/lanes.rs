@@ -114,6 +114,7 @@ impl Lanes {
             has_leader: spans.iter().any(|it| it.track == Track::Leader),
             omissions: Vec::new(),
         };
+        lanes.nodes.retain(|it| !it.rows.is_empty() || !run.has_completed(&it.node));
         lanes.note_omission("States and faults that are not drawn", hidden);
         lanes
     }

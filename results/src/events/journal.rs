@@ -44,6 +44,9 @@ struct NodeState {
 }
 
 impl Journal {
+    /// Ends the text of an exit that was the node's purpose, such as that of a job.
+    pub const COMPLETED: &str = ", and has completed";
+
     /// Creates the file, and watches the logs of `nodes` until the last clone is dropped.
     pub fn create(run: &RunDirectory, nodes: &[String]) -> io::Result<Journal> {
         let node = |name: &String| NodeState {

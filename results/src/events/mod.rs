@@ -152,13 +152,13 @@ impl<'h> RunEvents<'h> {
             let mut add = |time: u64, text| {
                 changes.push(Event::new(time.cast_signed(), &nodes, EventKind::Fault, text));
             };
-            add(begin, format!("fault {} begins: {name}", fault.fault));
+            add(begin, format!("fault {} begins: {name}", fault.name()));
             if let Some(end) = true_end(fault) {
                 add(
                     end,
                     format!(
                         "fault {} ends: {name}; {}",
-                        fault.fault,
+                        fault.name(),
                         Evidence::of(&fault.evidence).head
                     ),
                 );

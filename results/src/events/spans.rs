@@ -1,6 +1,6 @@
 //! The periods in which a node was up, paused or down, claimed to lead, or had a fault.
 
-use super::{EventKind, RunEvents, Window, fault_name};
+use super::{Event, EventKind, Journal, RunEvents, Window, fault_name};
 use crate::chart::kind_class;
 use crate::run::windows::true_end;
 
@@ -23,7 +23,16 @@ pub(crate) struct Span {
     pub(crate) window: Window,
 }
 
+fn is_completion(event: &Event) -> bool {
+    event.kind == EventKind::Exit && event.text.ends_with(Journal::COMPLETED)
+}
+
 impl RunEvents<'_> {
+    /// Whether `node` has done its work and exited, as a job does.
+    pub(crate) fn has_completed(&self, node: &str) -> bool {
+        self.changes.iter().any(|it| it.node == node && is_completion(it))
+    }
+
     /// Returns the spans of processes, leaders and faults that overlap `window`.
     pub(crate) fn spans(&self, window: Window) -> Vec<Span> {
         let mut spans: Vec<Span> = Vec::new();
@@ -48,7 +57,7 @@ impl RunEvents<'_> {
                 EventKind::Start | EventKind::Resume => switch(Track::Process, Some("up")),
                 EventKind::Pause => switch(Track::Process, Some("paused")),
                 EventKind::Exit => {
-                    switch(Track::Process, Some("down"));
+                    switch(Track::Process, (!is_completion(event)).then_some("down"));
                     switch(Track::Leader, None);
                 }
                 EventKind::Leader => switch(Track::Leader, Some("leader")),

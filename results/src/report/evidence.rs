@@ -9,7 +9,7 @@
 //!
 //! Measurements without a [phrase](PHRASES), such as those of users' faults, are shown as `name: value`.
 
-use checker::Note;
+use checker::{FaultWindow, Note};
 use itertools::Itertools as _;
 use serde_json::Value;
 
@@ -34,8 +34,9 @@ impl Evidence {
         let known =
             PHRASES.iter().filter_map(|(key, phrase)| Some(clause(key, phrase, note.get(*key)?)));
         let (mut clauses, mut parts) = (known.collect_vec(), Vec::new());
-        for (name, value) in note.iter().filter(|(name, _)| PHRASES.iter().all(|it| it.0 != *name))
-        {
+        let is_other =
+            |name: &str| name != FaultWindow::LABEL && PHRASES.iter().all(|it| it.0 != name);
+        for (name, value) in note.iter().filter(|(name, _)| is_other(name)) {
             let list =
                 if value.is_object() || value.is_array() { &mut parts } else { &mut clauses };
             list.push(format!("{name}: {}", words(value)));

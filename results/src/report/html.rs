@@ -39,7 +39,6 @@ struct Page<'a> {
     suite: String,
     seed: u64,
     repeat: String,
-    verdict: Verdict,
     findings: &'a [Finding],
     scope: Scope<'a>,
     overview: Overview<'a>,
@@ -108,7 +107,7 @@ struct CycleView {
 }
 
 struct FaultView {
-    number: u64,
+    name: String,
     kind: String,
     class: &'static str,
     description: String,
@@ -145,7 +144,6 @@ pub(crate) fn html(
         suite: summary.run.suite.clone(),
         seed: summary.run.seed,
         repeat: summary.run.repeat.clone(),
-        verdict: summary.verdict,
         findings,
         scope: Scope::of(summary, findings),
         overview: Overview::new(run, summary, history, &events, &shown),
@@ -241,7 +239,7 @@ fn cycle_view(cycle: &Cycle<'_>) -> CycleView {
 fn fault_view(fault: &FaultWindow) -> FaultView {
     let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
     FaultView {
-        number: fault.fault,
+        name: fault.name(),
         kind: display_name::fault(&fault.kind).to_owned(),
         class: kind_class(&fault.kind),
         description: wording::description(fault),

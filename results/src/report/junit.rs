@@ -15,6 +15,7 @@ use checker::{Finding, Verdict};
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::counterexample::levels::LevelTable;
+use crate::run::command::CommandResult;
 use crate::run::summary::Summary;
 use crate::text::plain::Style;
 use crate::text::printable::is_unprintable;
@@ -44,8 +45,22 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
     if run.interrupted {
         suite.add_property(Property::new("interrupted", "true"));
     }
-    suite.add_test_cases(findings.iter().map(|finding| test_case(&run.suite, finding)));
+    if summary.sole_command().is_none() {
+        suite.add_test_cases(findings.iter().map(|finding| test_case(&run.suite, finding)));
+    }
+    suite.add_test_cases(summary.command.iter().map(|it| command_case(&run.suite, it)));
     encode([suite])
+}
+
+fn command_case(suite: &str, command: &CommandResult) -> TestCase {
+    let mut status = TestCaseStatus::success();
+    if !command.has_passed() {
+        status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+        status.set_type("failed command").set_message(command.sentence());
+    }
+    let mut case = TestCase::new(command.name(), status);
+    case.set_classname(format!("schism.{suite}"));
+    case
 }
 
 /// Renders a `junit.xml` for findings that belong to no run.

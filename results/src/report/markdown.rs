@@ -161,7 +161,7 @@ fn faults(faults: &[FaultWindow]) -> String {
     for fault in faults {
         let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
         let cells = [
-            fault.fault.to_string(),
+            escape(&fault.name()),
             escape(&format!(
                 "{}: {}",
                 display_name::fault(&fault.kind),

@@ -4,6 +4,7 @@ use checker::{Finding, Function, Undecided, Verdict};
 
 use super::normalized::is_passed_self_check;
 use super::verdict_text::{MEASUREMENTS, warns_of_load};
+use crate::run::command::CommandResult;
 use crate::run::summary::{Counts, Summary};
 use crate::text::quantity::{count, counted};
 use crate::text::{display_name, printable, wording};
@@ -18,7 +19,10 @@ const ACCEPT_STALE_READS: [&str; 11] = [
 /// What the verdict of a run covers.
 pub(super) struct Scope<'a> {
     pub(super) verdict: &'static str,
+    /// The verdict whose colour the heading has.
+    pub(super) colour: Verdict,
     pub(super) meaning: String,
+    pub(super) has_failed_command: bool,
     /// Properties, and self-checks that did not pass. The worst come first.
     pub(super) properties: Vec<&'a Finding>,
     /// Measurements, and self-checks that passed.
@@ -37,7 +41,9 @@ impl<'a> Scope<'a> {
     pub(super) fn of(summary: &Summary, findings: &'a [Finding]) -> Scope<'a> {
         let mut scope = Scope {
             verdict: wording::verdict(summary.verdict),
+            colour: summary.verdict,
             meaning: wording::meaning_of_run(summary, findings),
+            has_failed_command: summary.command.as_ref().is_some_and(|it| !it.has_passed()),
             properties: Vec::new(),
             supporting: Vec::new(),
             gaps: summary.not_checked.clone(),
@@ -55,16 +61,25 @@ impl<'a> Scope<'a> {
             .iter()
             .find(|it| it.checker == "activity" && it.summary.starts_with("no workload ran"))
         {
-            scope.not_attempted = vec!["consistency, durability and availability".to_owned()];
+            scope.not_attempted = vec![CommandResult::NOT_CHECKED.to_owned()];
             if summary.verdict == Verdict::Unknown {
                 scope.verdict = "Not checked";
                 scope.properties.clear();
                 scope.gaps.clone_from(&summary.not_checked);
                 let detail = Undecided::from_summary(&idle.summary).detail;
-                let remark = detail.find("; ").map_or("", |it| detail.split_at(it).1);
+                // The remark on a failed command would repeat the first sentence.
+                let start = detail.find("; ").filter(|_| !scope.has_failed_command);
+                let remark = start.map_or("", |it| detail.split_at(it).1);
                 scope.meaning = format!("No workload ran, so no property was checked{remark}.");
-                scope.gaps.push(wording::remedies(idle));
+                scope.gaps.extend(summary.command.is_none().then(|| wording::remedies(idle)));
             }
+        }
+        if let Some(command) = summary.leading_command() {
+            scope.verdict = command.word();
+            scope.colour = if command.has_passed() { Verdict::Valid } else { Verdict::Invalid };
+            scope.meaning = format!("{} {}", command.sentence(), scope.meaning);
+        } else if let Some(command) = &summary.command {
+            scope.meaning = format!("{} {}", scope.meaning, command.sentence());
         }
         scope
     }

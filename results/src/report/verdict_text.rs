@@ -28,6 +28,7 @@ use crate::counterexample::levels::LevelTable;
 use crate::counterexample::witness::{Layout, Row};
 use crate::known;
 use crate::report::normalized::is_passed_self_check;
+use crate::report::scope::Scope;
 use crate::run::load;
 use crate::run::summary::Summary;
 use crate::text::columns::align_columns;
@@ -105,13 +106,23 @@ fn run_text(
     report_path: &Path,
     style: Style,
 ) -> String {
-    let mut text = headline(summary.verdict, &wording::meaning_of_run(summary, findings), style);
-    text.push_str(&numbers(summary, style));
-    if summary.verdict == Verdict::Invalid {
-        text.push_str(&limits(summary, style));
+    let mut text = if summary.command.is_some() {
+        let scope = Scope::of(summary, findings);
+        headline(scope.verdict, scope.colour, &scope.meaning, style)
+    } else {
+        let meaning = wording::meaning_of_run(summary, findings);
+        headline(wording::verdict(summary.verdict), summary.verdict, &meaning, style)
+    };
+    if summary.sole_command().is_some() {
+        text.push_str(&style.wrap("  ", &wording::faults(&summary.faults)));
+    } else {
+        text.push_str(&numbers(summary, style));
+        if summary.verdict == Verdict::Invalid {
+            text.push_str(&limits(summary, style));
+        }
+        text.push('\n');
+        text.push_str(body);
     }
-    text.push('\n');
-    text.push_str(body);
     if let Some(table) = summary.losses.table() {
         writeln!(text, "\n{}\n", style.bold(&summary.losses.heading())).expect(IN_MEMORY);
         text.extend(table.text().lines().map(|line| format!("  {line}\n")));
@@ -156,8 +167,10 @@ fn known_failures(summary: &Summary, findings: &[Finding], style: Style) -> Stri
 /// Returns the command that shrinks the run. It has the program and the network mode of the command that repeats the run.
 fn shrink(summary: &Summary, report_path: &Path) -> Option<String> {
     let repeat = &summary.run.repeat;
-    let program =
-        &repeat[..[" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max()?];
+    // The user's command after `up` may have any words.
+    let session = summary.command.as_ref().and_then(|_| repeat.find(" up "));
+    let run = [" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max();
+    let program = &repeat[..session.or(run)?];
     let words = shlex::split(repeat).unwrap_or_default();
     let option =
         words.windows(2).find(|pair| matches!(pair[0].as_str(), "--network-mode" | "--tier"));
@@ -177,15 +190,19 @@ fn limits(summary: &Summary, style: Style) -> String {
 /// Renders the findings on a history for a terminal. `faults` are those that the history names.
 pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style) -> String {
     let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict));
-    headline(verdict, &wording::meaning(verdict, findings, faults), style)
-        + &in_full(findings, faults, &[], AS_JSON, style)
+    headline(
+        wording::verdict(verdict),
+        verdict,
+        &wording::meaning(verdict, findings, faults),
+        style,
+    ) + &in_full(findings, faults, &[], AS_JSON, style)
 }
 
-fn headline(verdict: Verdict, meaning: &str, style: Style) -> String {
-    let word = format!("{}.", wording::verdict(verdict));
+fn headline(word: &str, colour: Verdict, meaning: &str, style: Style) -> String {
+    let word = format!("{word}.");
     let meaning = replace_control_characters(meaning);
     let line = style.wrap("", &format!("{word} {meaning}"));
-    line.replacen(&word, &style.verdict(verdict, &word), 1) + "\n"
+    line.replacen(&word, &style.verdict(colour, &word), 1) + "\n"
 }
 
 /// Renders a line for each finding, the isolation levels, then the first anomalies with their witnesses. `place` says

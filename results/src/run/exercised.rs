@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
-use checker::notes::{Leaders, Phase};
+use checker::notes::{Backends, Leaders, Phase};
 use checker::{FaultWindow, History};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
@@ -32,12 +32,16 @@ pub struct Exercised {
     pub nodes_without_traffic: Vec<String>,
     /// Nodes that got operations, none of which succeeded.
     pub nodes_without_success: Vec<String>,
+    /// The nodes of roles without clients. Their traffic comes from other nodes, and is not observed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub backends: Vec<String>,
 }
 
 impl Exercised {
     pub(crate) fn of(nodes: &[String], history: &History) -> Exercised {
         let mut exercised = Exercised {
             leader_changes: history.notes_of::<Leaders>().next().map(|it| it.changes),
+            backends: history.notes_of::<Backends>().flat_map(|it| it.nodes).collect(),
             ..Exercised::default()
         };
         let periods = fault_periods(history);
@@ -64,6 +68,7 @@ impl Exercised {
         exercised.traffic_observed = !is_indirect && has_served.keys().any(Option::is_some);
         for node in nodes.iter().filter(|_| exercised.traffic_observed) {
             match has_served.get(&Some(node.as_str())) {
+                None if exercised.backends.contains(node) => {}
                 None => exercised.nodes_without_traffic.push(node.clone()),
                 Some(false) => exercised.nodes_without_success.push(node.clone()),
                 Some(true) => {}
@@ -127,7 +132,8 @@ impl fmt::Display for Exercised {
         if !self.traffic_observed {
             f.write_str(" · traffic by node was not observed")?;
         } else if self.nodes_without_traffic.is_empty() {
-            f.write_str(" · every node got traffic")?;
+            let limit = if self.backends.is_empty() { "" } else { " with clients" };
+            write!(f, " · every node{limit} got traffic")?;
         } else {
             write!(f, " · no traffic to {}", self.nodes_without_traffic.join(", "))?;
         }

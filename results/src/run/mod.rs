@@ -1,5 +1,6 @@
 //! The files of a run, and the summary that its reports are rendered from.
 
+pub(crate) mod command;
 pub(crate) mod directory;
 pub(crate) mod exercised;
 pub(crate) mod load;

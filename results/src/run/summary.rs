@@ -13,6 +13,7 @@ use crate::counterexample::context::{KeyContext, Losses};
 use crate::known::KnownOutcome;
 use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
+use crate::run::command::CommandResult;
 use crate::run::exercised::Exercised;
 use crate::run::load::LoadSummary;
 use crate::run::measured::{Measured, due, latency};
@@ -60,6 +61,9 @@ pub struct Summary {
     /// The updates that the final reads miss, by the nodes that accepted and lack them.
     #[serde(default, skip_serializing_if = "Losses::is_empty")]
     pub losses: Losses,
+    /// How the user's command under `schism up` has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<CommandResult>,
 }
 
 /// Numbers of operations by outcome.
@@ -172,7 +176,21 @@ impl Summary {
             known: None,
             contexts: KeyContext::all(findings, &history.faults(), history),
             losses: Losses::of(findings, history),
+            command: CommandResult::of(history, findings),
         }
+    }
+
+    /// Returns the user's command if it is the only result of the run: no workload ran, the run is complete, and
+    /// the harness found no violation.
+    pub fn sole_command(&self) -> Option<&CommandResult> {
+        let has_other_result = self.verdict == Verdict::Invalid || self.run.interrupted;
+        self.command.as_ref().filter(|it| it.is_alone && !has_other_result)
+    }
+
+    /// Returns the user's command if reports open with its result instead of the verdict.
+    pub(crate) fn leading_command(&self) -> Option<&CommandResult> {
+        let failed = self.command.as_ref().filter(|it| !it.has_passed());
+        self.sole_command().or(failed.filter(|_| self.verdict != Verdict::Invalid))
     }
 
     /// Returns the verdict on everything but the known failures.

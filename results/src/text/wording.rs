@@ -164,7 +164,7 @@ pub(crate) fn because(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
     let named = |fault: &FaultWindow| {
         format!(
             "fault {} ({} {})",
-            fault.fault,
+            fault.name(),
             display_name::fault(&fault.kind),
             description(fault)
         )
@@ -264,6 +264,13 @@ pub(crate) fn faults(faults: &[FaultWindow]) -> String {
         [] => counted,
         _ => format!("{counted}, {bit} with evidence"),
     }
+}
+
+/// Names a fault with its kind: `2 kill`. A label such as `kill-1` has the kind already.
+pub(crate) fn fault_title(fault: &FaultWindow) -> String {
+    let name = fault.name();
+    let kind = display_name::fault(&fault.kind);
+    if name.starts_with(kind) { name } else { format!("{name} {kind}") }
 }
 
 /// Returns the description of a fault, with no-break spaces within links: `n1 → n2, n1 → n3 blocked`.

@@ -36,7 +36,7 @@ pub(super) fn rules(history: &History, faults: &[FaultWindow]) -> Vec<Rule> {
 
 /// Names a fault: `fault 3, kill n2`.
 pub(super) fn name(fault: &FaultWindow) -> String {
-    format!("fault {}, {} {}", fault.fault, display_name::fault(&fault.kind), fault.description)
+    format!("fault {}, {} {}", fault.name(), display_name::fault(&fault.kind), fault.description)
 }
 
 /// Returns an event for each node that ended by itself.

@@ -200,5 +200,5 @@ fn targets(fault: &FaultWindow) -> Vec<&str> {
 
 fn describe(fault: &FaultWindow) -> String {
     let kind = checker::display_name::fault(&fault.kind);
-    format!("fault {} ({kind} {})", fault.fault, fault.description)
+    format!("fault {} ({kind} {})", fault.name(), fault.description)
 }

@@ -60,7 +60,7 @@ pub(crate) fn last_heal(history: &History) -> Result<u64, Undecided> {
     if let Some(open) = begun().find(|fault| fault.end.is_none()) {
         return Err(Reason::FaultIncomplete.because(format!(
             "fault {} ({}) never ended",
-            open.fault,
+            open.name(),
             crate::display_name::fault(&open.kind)
         )));
     }

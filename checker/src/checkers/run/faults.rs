@@ -156,5 +156,5 @@ fn lack(fault: &FaultWindow) -> Option<Undecided> {
         (kind, "") => kind.to_owned(),
         (kind, description) => format!("{kind} {description}"),
     };
-    Some(lack.preceded_by(&format!("fault {} ({about}) ", fault.fault)))
+    Some(lack.preceded_by(&format!("fault {} ({about}) ", fault.name())))
 }

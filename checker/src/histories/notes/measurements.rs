@@ -155,6 +155,17 @@ impl RunNote for Failover {
     const NAME: &'static str = "failover";
 }
 
+/// Some roles have no clients, such as a database behind a service.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Backends {
+    /// The nodes of these roles.
+    pub nodes: Vec<String>,
+}
+
+impl RunNote for Backends {
+    const NAME: &'static str = "backends";
+}
+
 /// Leaders were observed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Leaders {

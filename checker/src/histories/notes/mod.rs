@@ -23,11 +23,13 @@ pub use self::final_reads::{
     TargetState,
 };
 pub use self::measurements::{
-    Arrivals, CpuWait, Failover, Leaders, MarkHits, Marks, Reaped, Scale, ScaleDecision, Starved,
-    StarvedDeadline, Wan,
+    Arrivals, Backends, CpuWait, Failover, Leaders, MarkHits, Marks, Reaped, Scale, ScaleDecision,
+    Starved, StarvedDeadline, Wan,
 };
 pub use self::period::Period;
-pub use self::progress::{CrashRecovery, CrashState, Followers, Limits, Phase, Probe, Quiesce};
+pub use self::progress::{
+    CommandExit, CrashRecovery, CrashState, Followers, Limits, Phase, Probe, Quiesce,
+};
 pub use self::violations::{Assertions, CorruptValue, Crash, ElectionTimeout, Unserved};
 use crate::event::{Event, Function, Kind, Note, Process, Value};
 
@@ -110,6 +112,7 @@ const fn kind<N: RunNote>() -> NoteKind {
 /// The notes on which a verdict may depend, besides those of faults.
 const DECISIVE: &[NoteKind] = &[
     kind::<Assertions>(),
+    kind::<CommandExit>(),
     kind::<Comparison>(),
     kind::<CorruptValue>(),
     kind::<Crash>(),
@@ -134,4 +137,5 @@ const DECISIVE: &[NoteKind] = &[
 ];
 
 /// The notes that only reports read.
-const INFORMATIVE: &[&str] = &[Arrivals::NAME, Failover::NAME, Leaders::NAME, Marks::NAME];
+const INFORMATIVE: &[&str] =
+    &[Arrivals::NAME, Backends::NAME, Failover::NAME, Leaders::NAME, Marks::NAME];

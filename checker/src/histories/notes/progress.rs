@@ -116,6 +116,19 @@ impl RunNote for Limits {
     const NAME: &'static str = "limits";
 }
 
+/// The user's command under `schism up` has exited.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct CommandExit {
+    /// The command line. Empty for an interactive shell.
+    pub command: String,
+    /// Its exit code.
+    pub code: u8,
+}
+
+impl RunNote for CommandExit {
+    const NAME: &'static str = "command-exit";
+}
+
 /// A single server is started on a recorded crash state. Earlier operations precede the crash.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct CrashState {

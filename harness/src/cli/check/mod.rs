@@ -335,7 +335,8 @@ pub(super) fn render(
             .context("failed to write the report")
             .map_err(Failure::harness)?;
     status_line::clear();
-    if plan.suite.workloads.is_empty() && summary.verdict != Verdict::Invalid {
+    let has_result = summary.verdict == Verdict::Invalid || summary.sole_command().is_some();
+    if plan.suite.workloads.is_empty() && !has_result {
         let report = directory.report_html();
         say(&format!(
             "Not checked: no workload ran.\n\nReport  {}\nRepeat  {}",

@@ -14,7 +14,7 @@ use anyhow::{Result, ensure};
 use checker::Verdict;
 use clap::{Args, ValueEnum};
 use itertools::Itertools as _;
-use results::batch::{Run, Status};
+use results::batch::Status;
 use results::{RunDirectory, shell_word};
 use sandbox::isolation::attach::Background;
 
@@ -24,7 +24,7 @@ use super::sockets::{SocketDirectory, parse_name};
 use super::source;
 use crate::cli::check::JudgeArguments;
 use crate::cli::input::seed;
-use crate::cli::invocation::runs_option;
+use crate::cli::invocation::{command_line_with, quote, runs_option};
 use crate::cli::result::{Output, Reporter, ResultOptions};
 use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
 use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, ground, print_error};
@@ -207,6 +207,7 @@ impl Launch<'_> {
             listener,
             scenario: plan.live_scenario().expect("the plan is that of a session").clone(),
             outer_process: std::process::id(),
+            command: secrets::mask(&quote(arguments.command.iter().cloned())),
             outcome: Mutex::default(),
         };
         let network_mode = ground::enter_prepared(plan, arguments.network_mode)?;
@@ -215,7 +216,7 @@ impl Launch<'_> {
         let Outcome { recording, exit_code: command_code } =
             std::mem::take(&mut *session.outcome());
         let plan = self.save(&recording).map_err(Failure::harness)?;
-        let repeat = self.repeat_command();
+        let repeat = self.repeat_command(command_code);
         let result = check_run(&plan, directory, &ending, &repeat, arguments.judge, Some(progress));
         let status = reporter.add_run(directory.path(), &arguments.source);
         let verdict_code = with_known_failures(result?, status);
@@ -237,7 +238,15 @@ impl Launch<'_> {
         Ok(plan)
     }
 
-    fn repeat_command(&self) -> String {
+    /// Returns the session's own command line if the user's command decides the result, because no suite has it.
+    fn repeat_command(&self, command_code: Option<u8>) -> String {
+        let has_failed = command_code.is_some_and(|it| it != 0);
+        if !self.arguments.command.is_empty()
+            && (has_failed || self.plan.suite.workloads.is_empty())
+        {
+            let seed = ["--seed".to_owned(), self.plan.seed.to_string()];
+            return command_line_with(if self.arguments.seed.is_some() { &[] } else { &seed });
+        }
         let run = self.directory.path();
         let call = if self.suite.workloads.is_empty() {
             format!("replay {}", shell_word(run))
@@ -249,16 +258,12 @@ impl Launch<'_> {
         format!("{} {call}{options}", command_name())
     }
 
-    /// Records a failed command, and decides whose exit code counts. Returns the code of the recorded result.
+    /// Decides whose exit code counts. Returns the code of the recorded result.
     fn conclude(&self, verdict_code: u8, command_code: Option<u8>, reporter: &mut Reporter) -> u8 {
         let invalid = exit_code(Verdict::Invalid);
         let Some(command_code) = command_code else { return verdict_code };
         let is_checked = !self.plan.suite.workloads.is_empty();
         if command_code != 0 {
-            let message = format!("The command failed with exit code {command_code}.");
-            print_error(&message);
-            let case = reporter.case(&self.suite.suite, "command", Verdict::Invalid);
-            reporter.add(Run { message, ..case });
             let is_violated = is_checked && verdict_code == invalid;
             reporter.exit_code = Some(if is_violated { invalid } else { command_code });
             return invalid;

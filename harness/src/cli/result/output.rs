@@ -107,7 +107,7 @@ impl Output {
 /// Returns the exit code of a conclusion.
 pub(crate) fn conclusion_code(conclusion: Conclusion) -> u8 {
     match conclusion {
-        Conclusion::Valid => exit_code(checker::Verdict::Valid),
+        Conclusion::Valid | Conclusion::Passed => exit_code(checker::Verdict::Valid),
         Conclusion::Invalid => exit_code(checker::Verdict::Invalid),
         Conclusion::Unknown => exit_code(checker::Verdict::Unknown),
         Conclusion::Incomplete => HARNESS_FAILED,

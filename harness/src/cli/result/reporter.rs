@@ -144,6 +144,7 @@ impl Reporter {
     /// Adds the run in `directory`, if it was checked. `source` is its suite or plan, as the user named it.
     ///
     /// Known failures apply only to `run` and `up`. Commands that reproduce a failure report its verdict.
+    /// The user's command under `up` is a case too, and replaces a run that has no other result.
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
         let (summary, findings) = (!self.is_silent).then(|| read_results(directory))??;
         let info = &summary.run;
@@ -160,9 +161,16 @@ impl Reporter {
         if matches!(self.command.as_str(), "run" | "up") {
             run.apply_known_failures(&summary, &findings);
         }
-        let status = run.status;
         self.run_report = Some(results::markdown(&summary, &findings));
-        self.add(run);
+        let mut cases = Vec::from_iter(Run::of_command(&summary));
+        for case in &mut cases {
+            case.directory.clone_from(&run.directory);
+        }
+        if summary.sole_command().is_none() {
+            cases.insert(0, run);
+        }
+        let status = cases[0].status;
+        cases.into_iter().for_each(|case| self.add(case));
         Some(status)
     }
 
@@ -187,7 +195,9 @@ impl Reporter {
         }
         match (&self.run_report, &report.runs[..]) {
             (_, []) if ended.is_err() => {}
-            (Some(markdown), [_]) if !is_overruled => github::publish_run(&report, markdown),
+            (Some(markdown), [_] | [_, Run { status: Status::Passed, .. }]) if !is_overruled => {
+                github::publish_run(&report, markdown)
+            }
             _ => github::publish_result(&report),
         }
         if !self.recorder.call.is_batch() {

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
-use results::events::EventKind;
+use results::events::{EventKind, Journal};
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 
@@ -273,7 +273,9 @@ impl Node {
     }
 
     pub(super) fn record_exit(&self, exit: ExitEvidence) {
-        self.record(EventKind::Exit, &exit.to_string());
+        let has_completed = exit.code == Some(0) && !self.receives_faults();
+        let remark = if has_completed { Journal::COMPLETED } else { "" };
+        self.record(EventKind::Exit, &format!("{exit}{remark}"));
     }
 }
 

@@ -114,8 +114,19 @@ pub trait Target: Send + Sync {
     }
 
     /// Returns the settings that a report shows.
-    fn settings(&self, _plan: &Plan) -> BTreeMap<String, String> {
-        BTreeMap::from([("target".to_owned(), self.name().to_owned())])
+    fn settings(&self, plan: &Plan) -> BTreeMap<String, String> {
+        /// A target may be named after the first word of its command, and these say nothing about it.
+        const LAUNCHERS: [&str; 9] =
+            ["sh", "bash", "env", "python", "python3", "perl", "ruby", "node", "java"];
+        let mut settings = BTreeMap::new();
+        if !LAUNCHERS.contains(&self.name().rsplit('/').next().unwrap_or_default()) {
+            settings.insert("target".to_owned(), self.name().to_owned());
+        }
+        let roles: Vec<_> = plan.suite.roles().into_iter().map(|it| it.name).collect();
+        if !roles.is_empty() && plan.suite.cluster.project().is_none() {
+            settings.insert("roles".to_owned(), roles.join(", "));
+        }
+        settings
     }
 
     /// Returns the coverage marks to look for in logs and metrics, by name.

@@ -27,6 +27,8 @@ pub(crate) struct Session {
     pub(crate) scenario: ScenarioAct,
     /// The process that has entered the sandbox, as seen from outside.
     pub(crate) outer_process: u32,
+    /// The user's command line, with its secrets masked. Empty for an interactive shell.
+    pub(crate) command: String,
     pub(crate) outcome: Mutex<Outcome>,
 }
 

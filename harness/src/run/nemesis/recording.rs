@@ -11,7 +11,11 @@ use crate::run::owned;
 
 impl Nemesis {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
-    pub(super) fn record_begin(&self, kind: Kind, fault: Fault) -> Result<()> {
+    pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
+        let notes = self.step_notes.get(&fault.number);
+        if let Some(label) = notes.and_then(|it| it.get(FaultWindow::LABEL)) {
+            fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
+        }
         Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?)
     }
 

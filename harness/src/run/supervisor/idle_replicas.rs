@@ -1,8 +1,21 @@
 //! Lists the replicas that got no traffic, because a verdict says nothing about them.
 
 use anyhow::Result;
+use checker::notes::Backends;
 
 use crate::run::supervisor::Supervisor;
+
+/// Records the roles on which no client is placed, so that reports do not take their nodes for idle.
+pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
+    let plan = supervisor.run.plan;
+    let has_client = |node: &String| plan.clients.iter().any(|it| it.nodes.contains(node));
+    let roles = plan.suite.roles().into_iter().filter(|it| !it.nodes.iter().any(has_client));
+    let nodes: Vec<_> = roles.flat_map(|it| it.nodes).collect();
+    if nodes.is_empty() || plan.clients.is_empty() {
+        return Ok(());
+    }
+    supervisor.run.recorder.note(&Backends { nodes })
+}
 
 pub(crate) fn record(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let Supervisor { run, cluster, .. } = supervisor;

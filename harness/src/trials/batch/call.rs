@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use jiff::Timestamp;
-use results::batch::Run;
+use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
 use super::selection::{Selection, Shard};
@@ -75,10 +75,16 @@ impl Call {
         self.selection.as_ref().map_or(Shard::WHOLE, |it| it.shard)
     }
 
-    pub(super) fn fits_format_1(&self) -> bool {
-        self.is_batch()
-            && self.error.is_none()
-            && self.runs.iter().all(|it| it.scope.known.is_none())
+    /// Returns the lowest format of a record that can hold this call.
+    pub(super) fn format(&self) -> u64 {
+        let has_known = self.runs.iter().any(|it| it.scope.known.is_some());
+        if self.runs.iter().any(|it| it.status == Status::Passed) {
+            3
+        } else if !self.is_batch() || self.error.is_some() || has_known {
+            2
+        } else {
+            1
+        }
     }
 
     /// Checks a call that was read. Serde reads a corrupted selection as none, which would hide missing shards.

@@ -9,8 +9,8 @@
 //!
 //! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
 //!
-//! Format 2 adds calls without a selection, errors and known failures. A record without these is written as format 1,
-//! which earlier releases can merge.
+//! Format 2 adds calls without a selection, errors and known failures, and format 3 the status `passed`. A record is
+//! written in the lowest format that suffices, so that earlier releases can merge it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,7 +23,7 @@ use super::call::Call;
 use super::standing;
 
 /// The newest format.
-const FORMAT: u64 = 2;
+const FORMAT: u64 = 3;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -98,7 +98,7 @@ impl Record {
             record: &'r Record,
         }
         let file = File {
-            format: if self.calls.iter().all(Call::fits_format_1) { 1 } else { FORMAT },
+            format: self.calls.iter().map(Call::format).max().unwrap_or(1),
             verdict: report.conclusion,
             totals: report.totals(),
             problems: &report.problems,

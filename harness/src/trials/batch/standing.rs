@@ -97,7 +97,7 @@ fn weight(status: Status) -> u8 {
         Status::NotStarted => 1,
         Status::CutShort => 2,
         Status::Error => 3,
-        Status::Valid => 4,
+        Status::Valid | Status::Passed => 4,
         Status::Known => 5,
         Status::Unknown => 6,
         Status::Invalid => 7,
@@ -112,6 +112,8 @@ fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
         Conclusion::Incomplete
     } else if any(Conclusion::Unknown) {
         Conclusion::Unknown
+    } else if any(Conclusion::Passed) && !any(Conclusion::Valid) {
+        Conclusion::Passed
     } else {
         Conclusion::Valid
     }
@@ -123,6 +125,7 @@ impl Attempt<'_> {
             |call: &Call| matches!(call.ending, Ending::TimeLimit | Ending::FailFast);
         match self.status {
             Status::Valid | Status::Known => Conclusion::Valid,
+            Status::Passed => Conclusion::Passed,
             Status::Invalid => Conclusion::Invalid,
             Status::Unknown => Conclusion::Unknown,
             Status::CutShort | Status::NotStarted if self.call.is_some_and(was_asked_to_stop) => {

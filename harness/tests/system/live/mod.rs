@@ -1,5 +1,6 @@
 //! `schism up`, `ctl` and `exec`. Most tests are shell scripts that run inside a cluster.
 
+mod applications;
 mod calls;
 mod external;
 mod lifetime;

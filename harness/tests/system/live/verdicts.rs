@@ -3,7 +3,7 @@
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::{Running, SMALL, schism, up, workspace};
+use super::{Running, SMALL, program, schism, up, workspace};
 use crate::leftovers::processes_of;
 use crate::workspace::{Workspace, assert_has, expect};
 
@@ -32,12 +32,50 @@ fn with_workload(cluster: &str) -> Workspace {
 fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
     let workspace = workspace();
     let output = up(&workspace, "", "prints n1,n2,n3,n4,n5 echo $SCHISM_NODE_NAMES", 0);
-    assert_has(&output, "Not checked");
-    assert_eq!(workspace.totals("runs/dynamo/latest"), "1 unknown");
+    assert_has(&output, "Passed.");
+    assert_eq!(workspace.record("runs/dynamo/latest")["verdict"], "passed");
     assert!(!workspace.read("runs/dynamo/latest/findings.json").contains("\"valid\""));
-    workspace.schism("report runs/dynamo/latest", 2);
-    up(&workspace, "small.yaml", "exit 42", 42);
-    assert_has(&workspace.read("runs/small/latest/report.html"), "failed with exit code 42");
+    for file in ["report.html", "report.md", "junit.xml"] {
+        let text = workspace.read(&format!("runs/dynamo/latest/{file}"));
+        assert!(!["Valid", "<error", "<failure"].iter().any(|it| text.contains(it)), "{text}");
+    }
+    workspace.schism("report runs/dynamo/latest", 0);
+    workspace.schism("merge runs/dynamo/latest --results strict --fail-on-not-checked", 2);
+    let mut shell = schism(&workspace, "up small.yaml");
+    assert_has(&expect(shell.env("SHELL", "true"), 0).out, "Not checked");
+    assert_eq!(workspace.totals("runs/small/latest"), "1 unknown");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_failed_command_heads_its_page_and_is_repeated() {
+    let workspace = workspace();
+    up(&workspace, "small.yaml --results failed", "echo '<b>' >>calls; exit 42", 42);
+    let page = workspace.read("failed/up/report.html");
+    assert_has(&page, "<h1>Failed");
+    assert_has(&page, "failed with exit code 42");
+    assert!(!page.contains("'<b>'") && !page.contains(";<b>"), "{page}");
+    assert_has(&workspace.read("failed/up/junit.xml"), r#"failures="1" errors="0""#);
+    workspace.schism("merge failed --results merged", 1);
+    assert_eq!(workspace.totals("merged"), "1 invalid");
+    let record = workspace.record("merged");
+    let repeat = record["failures"][0]["repeat"].as_str().unwrap();
+    assert_has(repeat, " --seed ");
+    expect(program(&workspace, "sh").args(["-c", repeat]), 42);
+    assert_eq!(workspace.read("calls"), "<b>\n<b>\n");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn logs_and_reports_call_a_fault_by_its_label() {
+    let workspace = workspace();
+    up(&workspace, "small.yaml", "ctl pause n1,n2; ctl kill n3 as=mine", 0);
+    let logs = workspace.schism("logs runs/small/latest", 0).out;
+    assert_has(&logs, "fault pause-1 begins: pause");
+    assert_has(&logs, "fault mine ends: kill n3");
+    assert!(!logs.contains("ctl label"), "{logs}");
+    assert_has(&workspace.read("runs/small/latest/report.html"), "<td>mine</td>");
+    assert_has(&workspace.read("runs/small/latest/report.md"), "| mine |");
 }
 
 #[test]
@@ -52,7 +90,7 @@ fn the_saved_steps_depend_neither_on_past_log_lines_nor_on_lucky_bindings() {
     let suite = workspace.read("runs/small/latest/suite.yaml");
     assert!(!suite.contains("await:") && !suite.contains("first"), "{suite}");
     assert_has(&suite, "others");
-    workspace.schism("report runs/small/latest", 2);
+    workspace.schism("report runs/small/latest", 0);
 }
 
 #[test]
@@ -79,7 +117,9 @@ fn a_crash_without_a_workload_is_announced_and_recorded() {
     assert_has(&expect(&mut schism(&workspace, "ctl heal"), 1).err, "n2 has crashed");
     cluster.finish();
     assert_has(&workspace.read("log"), "warning: n2 has crashed");
-    assert_eq!(workspace.totals("runs/small/latest"), "1 invalid");
+    assert_eq!(workspace.totals("runs/small/latest"), "1 invalid, 1 passed");
+    assert_has(&workspace.read("runs/small/latest/report.html"), "<h1>Invalid");
+    workspace.schism("merge runs/small/latest --results merged", 1);
 }
 
 #[test]
@@ -93,9 +133,10 @@ fn a_correct_store_is_valid_despite_the_users_writes_unless_the_command_fails() 
             ctl await operations 2
         done";
     assert_has(&up(&workspace, "small.yaml", script, 0), "Valid.");
+    assert_eq!(workspace.totals("runs/small/latest"), "1 passed, 1 valid");
     up(&workspace, "small.yaml --results failed", "exit 3", 3);
     assert_eq!(workspace.totals("failed"), "1 invalid, 1 unknown");
-    assert_has(&workspace.read("failed/junit.xml"), "The command failed with exit code 3");
+    assert_has(&workspace.read("failed/junit.xml"), "failed with exit code 3");
 }
 
 #[test]

@@ -115,6 +115,11 @@ impl Nemesis {
         fault
     }
 
+    /// Makes logs and reports call a fault what `schism ctl` calls it.
+    fn set_label(&mut self, fault: u64, label: &str) {
+        self.step_notes.entry(fault).or_default().insert(FaultWindow::LABEL.into(), label.into());
+    }
+
     fn allow_no_effect(&mut self, fault: u64) {
         self.step_notes.entry(fault).or_default().insert(FaultWindow::OPTIONAL.into(), true.into());
     }

@@ -327,6 +327,9 @@ impl Round {
                 role: None,
                 act,
             };
+            if self.act.live_tags.is_some() {
+                cx.nemesis.set_label(fault, &source.label);
+            }
             if source.is_optional {
                 cx.nemesis.allow_no_effect(fault);
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::Reason;
+use checker::notes::CommandExit;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;
 
@@ -64,6 +65,11 @@ impl<'s> Controller<'s> {
             Request::Step(request) => self.scenario.submit(&request, responder),
             Request::Finish { exit_code } => {
                 self.session.outcome().exit_code = Some(exit_code);
+                let command = self.session.command.clone();
+                // A shell that ends well has tested nothing.
+                if exit_code != 0 || !command.is_empty() {
+                    supervisor.run.recorder.note(&CommandExit { command, code: exit_code })?;
+                }
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
                     supervisor.run.recorder.lacks_evidence(Reason::CommandUnfinished, &reason)?;

@@ -61,6 +61,24 @@ fn roles_wait_for_their_dependencies_and_jobs_find_nodes_by_name() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_report_shows_neither_a_completed_job_as_down_nor_a_database_as_idle() {
+    let mut suite = suite(2, "", "");
+    suite["cluster"]["target"]["roles"] = yaml(
+        "[{ name: migrate, job: true, start: [echo] }, { name: db, nodes: [n1], clients: false }, { name: api, nodes: [n2] }]",
+    );
+    suite["workloads"] =
+        yaml("[{ workload: { register: {} }, clients: 1, rate: 20, timeout: 20s }]");
+    let here = run(&suite, 0);
+    let page = here.read("runs/test/latest/report.html");
+    assert_has(&page, "every node with clients got traffic");
+    assert_has(&page, "<b>roles</b>: db, api");
+    assert!(!page.contains("<b>target</b>: sh"), "{page}");
+    let trace = here.schism("logs runs/test/latest --node migrate --trace", 0).out;
+    assert!(!trace.contains("\"down\""), "{trace}");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_node_that_is_killed_between_two_restarts_comes_back() {
     let script =
         format!(": >up; test -e done && exec sleep 600; {}; exit 3", await_file("request"));

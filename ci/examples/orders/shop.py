@@ -1,0 +1,17 @@
+"""An application with a bug: its driver retries a write that is not idempotent."""
+
+import os
+
+from redis import Redis, Sentinel
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+
+
+def connect() -> Redis:
+    sentinels = [(node, 26379) for node in os.environ["SCHISM_NODE_NAMES"].split(",")]
+    retry = Retry(ConstantBackoff(0.2), retries=50)
+    return Sentinel(sentinels, socket_timeout=0.5).master_for("main", retry=retry)
+
+
+def place_order(db: Redis, order: str) -> None:
+    db.rpush("orders", order)
