@@ -26,7 +26,7 @@ workloads:
   - workload: { register: { keyspace: register, keys: 20 } }
     clients: 6
     rate: 300
-phases: { warm-up: 500ms, faults: 83s, recovery: 500ms, quiesce: 60s }
+phases: { warm-up: 500ms, faults: 91s, recovery: 500ms, quiesce: 60s }
 faults:
   - partition: { shapes: [isolate], after-operations: 200, lasting: 700ms }
   - impair: { like: slow, at: 1500ms, lasting: 700ms }
