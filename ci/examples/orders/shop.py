@@ -10,7 +10,8 @@ from redis.retry import Retry
 def connect() -> Redis:
     sentinels = [(node, 26379) for node in os.environ["SCHISM_NODE_NAMES"].split(",")]
     retry = Retry(ConstantBackoff(0.2), retries=50)
-    return Sentinel(sentinels, socket_timeout=0.5).master_for("main", retry=retry)
+    db: Redis = Sentinel(sentinels, socket_timeout=0.5).master_for("main", retry=retry)
+    return db
 
 
 def place_order(db: Redis, order: str) -> None:
