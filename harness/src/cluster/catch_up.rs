@@ -204,9 +204,13 @@ pub(crate) async fn until_healthy(
 /// server whose protocol does not tell has caught up when it answers.
 async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
     let mut nodes = nodes.clone();
-    nodes.retain(|_, it| it.node.group().serves_clients);
+    let group = server.node.group();
+    nodes.retain(|node, it| match group.ready_made {
+        Some(_) => group.contains(node),
+        None => it.node.group().serves_clients,
+    });
     if nodes.len() == 1
-        || !server.node.group().serves_clients
+        || !group.ready_made.map_or(group.serves_clients, |it| it.has_standing)
         || !server.target.supports(Capability::Leader)
     {
         return;

@@ -153,9 +153,13 @@ impl Cluster {
         leaders
     }
 
-    /// Writes into the directory of each node that `name` is the primary, for their next start.
+    /// Writes into the directory of each node of its target that `name` is the primary, for their next start.
     pub(crate) fn appoint(&mut self, name: &str) -> Result<()> {
         let address = self.links.network.ip(name).to_string();
-        self.nodes.values_mut().try_for_each(|node| node.write("leader", address.clone()))
+        let primary = self.node(name)?.probe.node.clone();
+        self.nodes
+            .values_mut()
+            .filter(|node| node.probe.node.group().shares_target_with(primary.group()))
+            .try_for_each(|node| node.write("leader", address.clone()))
     }
 }

@@ -51,7 +51,12 @@ pub(crate) async fn quiesce(
     loop {
         let mut answers = BTreeMap::new();
         for (name, node) in nodes {
-            answers.insert(name.clone(), ask(node).await);
+            let mut answer = ask(node).await;
+            // The service under test may never stop writing to its own database.
+            if let (Ok(state), true) = (&mut answer, node.node.group().is_dependency()) {
+                state.digests.clear();
+            }
+            answers.insert(name.clone(), answer);
         }
         match unrest(&answers) {
             None if rest.get_or_insert_with(Instant::now).elapsed() >= settle => {
@@ -63,6 +68,17 @@ pub(crate) async fn quiesce(
         }
         sleep(Duration::from_millis(50)).await;
     }
+}
+
+/// Returns an error unless the replicas of each dependency are equal. [`quiesce`] does not compare those.
+pub(crate) async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
+    let mut roles = BTreeMap::<&str, BTreeMap<String, Answer>>::new();
+    for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {
+        let answer = ask(node).await;
+        roles.entry(&node.node.group().name).or_default().insert(name.clone(), answer);
+    }
+    let why = roles.iter().find_map(|(role, it)| Some(format!("role {role}: {}", unrest(it)?)));
+    why.map_or(Ok(()), Err)
 }
 
 async fn ask(node: &Probe) -> Answer {

@@ -249,6 +249,10 @@ impl Target for ComposeTarget {
         self.definition.driver_with(node)
     }
 
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        self.definition.connection(node)
+    }
+
     fn protocol(&self) -> Option<Speaks> {
         self.definition.protocol()
     }

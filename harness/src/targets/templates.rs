@@ -29,7 +29,7 @@ pub(crate) struct Variables {
     pub(crate) home: PathBuf,
     /// The node's data directory, below `home`.
     pub(crate) data: PathBuf,
-    /// All nodes except `spares`.
+    /// All nodes of its target, except `spares`.
     pub(crate) members: Vec<Member>,
     /// The nodes that start outside the cluster.
     pub(crate) spares: Vec<Member>,
@@ -94,6 +94,22 @@ impl Variables {
         self
     }
 
+    /// Leaves only the nodes of this node's own target, and numbers it among them.
+    pub(super) fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
+        let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
+        let has_several = groups.iter().any(|it| it.ready_made.is_some());
+        let Some(own) = group_of(&self.node).filter(|_| has_several) else { return self };
+        for nodes in [&mut self.members, &mut self.spares, &mut self.support_nodes] {
+            nodes.retain(|it| group_of(&it.node).is_none_or(|group| group.shares_target_with(own)));
+        }
+        if own.ready_made.is_some() {
+            self.members.append(&mut self.support_nodes);
+        }
+        let mut all = self.members.iter().chain(&self.spares).chain(&self.support_nodes);
+        self.number = all.position(|it| it.node == self.node).unwrap_or_default() + 1;
+        self
+    }
+
     /// Returns made-up values for `node`, to find mistakes before anything is started.
     pub(crate) fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
         let (node, ip, home) =
@@ -130,6 +146,7 @@ impl Templates {
         let named = groups.iter().filter(|it| !it.name.is_empty());
         let roles: Value = named.map(|it| (it.name.as_str(), members_of(it))).collect();
         let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
+        let variables = variables.within_target(groups);
 
         let mut environment = Environment::new();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);

@@ -24,8 +24,8 @@ Calls:
   FAULT [NODES] [KEY=VALUE] Inject a fault of `schism faults` until it is healed
   start YAML                Inject a fault, written as in a scenario
   heal [LABEL|KIND|NODE]    Heal faults, by default all, and wait for their nodes
-  await EVENT               leader, new-leader, recovery, convergence, exit NODES,
-                            log REGEX, operations COUNT, or file PATTERN
+  await EVENT               leader[:ROLE], new-leader[:ROLE], recovery, convergence,
+                            exit NODES, log REGEX, operations COUNT, or file PATTERN
   pause-clients NODES       Pause the workload's clients; resume-clients undoes it
 
 Examples:

@@ -51,7 +51,7 @@ pub(super) fn run_attached(
 ) -> Result<u8, Failure> {
     command.env(CLUSTER_VARIABLE, &client.name).env(DIRECTORY_VARIABLE, &client.sockets.path);
     command.envs(path_with_this_program().map(|path| ("PATH", path)));
-    command.envs(&attachment.exported);
+    command.envs(&attachment.connection).envs(&attachment.exported);
     set_node_variables(command, attachment);
     attach::run(command, attachment.network.as_ref(), connection.as_fd()).map_err(Failure::harness)
 }

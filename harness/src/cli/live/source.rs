@@ -1,18 +1,18 @@
-//! Turns the argument of `schism up` into a suite without a fault schedule.
+//! Turns the arguments of `schism up` into a suite without a fault schedule.
 
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 use workloads::{Speaks, WorkloadSpec};
 
 use crate::cli::compose;
 use crate::cli::input::suite_text;
 use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
-use crate::plan::suite::{OF_TARGETS, Suite};
+use crate::plan::suite::{NODES_MAX, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::plan::through_yaml::parse_entry;
-use crate::targets::registry;
+use crate::targets::{registry, yaml as yaml_target};
 
 pub(super) const BUNDLED: &str = "schism";
 /// The keys that a suite for `schism up` may omit.
@@ -25,12 +25,13 @@ pub(super) fn is_target(source: &str) -> bool {
     registry::names().iter().any(|it| it == source)
 }
 
-/// Loads a target, suite or Compose file. A built-in target comes with a workload.
-pub(super) fn load(source: &str) -> Result<Suite> {
-    let mut suite = match source {
-        BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
-        _ if is_target(source) => of_target(source)?,
-        _ => of_file(source)?,
+/// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
+pub(super) fn load(sources: &[String]) -> Result<Suite> {
+    let mut suite = match sources {
+        [source] if source == BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
+        [source] if is_target(source) => of_target(source)?,
+        [source] => of_file(source)?,
+        _ => of_targets(sources)?,
     };
     suite.faults.clear();
     suite.explore_workloads.clear();
@@ -66,6 +67,40 @@ fn of_target(name: &str) -> Result<Suite> {
     let mut suite = parse(name, embedded.text)?;
     name.clone_into(&mut suite.suite);
     suite.cluster.target = Some(TargetSpec::Named(name.to_owned()));
+    Ok(suite)
+}
+
+/// Gives each target a role of its name, and as many nodes as it has alone. The workloads are those of the first.
+fn of_targets(names: &[String]) -> Result<Suite> {
+    if let Some(name) = names.iter().find(|it| !is_target(it)) {
+        bail!(
+            "`{name}` is no target, and only targets can be combined; see `schism targets`. \
+             A command goes after `--`, and a suite adds a target as a role with `like`"
+        );
+    }
+    let mut suite = of_target(&names[0])?;
+    let mut roles = Vec::new();
+    suite.cluster.nodes = 0;
+    for (index, name) in names.iter().enumerate() {
+        yaml_target::for_role(name).map_err(anyhow::Error::msg)?;
+        let alone = of_target(name)?;
+        let first = suite.cluster.nodes + 1;
+        suite.cluster.nodes += alone.cluster.nodes;
+        suite.timeouts = suite.timeouts.longest(alone.timeouts);
+        let nodes: Vec<_> = (first..=suite.cluster.nodes).map(|it| format!("n{it}")).collect();
+        let role = match names[..index].iter().filter(|it| *it == name).count() {
+            0 => name.clone(),
+            earlier => format!("{name}-{}", earlier + 1),
+        };
+        roles.push(json!({ "name": role, "nodes": nodes, "like": name, "depends-on": {} }));
+    }
+    ensure!(
+        suite.cluster.nodes <= NODES_MAX,
+        "these targets have {} nodes, and a cluster has at most {NODES_MAX}",
+        suite.cluster.nodes
+    );
+    suite.suite = names.join("-");
+    suite.cluster.target = Some(serde_json::from_value(json!({ "roles": roles }))?);
     Ok(suite)
 }
 
@@ -135,7 +170,7 @@ mod tests {
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
         let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
         for source in suites.chain(registry::BUILT_IN.iter().map(|it| it.name)).chain([BUNDLED]) {
-            let mut suite = load(source).unwrap();
+            let mut suite = load(&[source.to_owned()]).unwrap();
             separate_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|mistake| panic!("{source}: {mistake}"));
         }

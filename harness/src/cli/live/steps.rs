@@ -26,6 +26,9 @@ pub(super) fn parse(call: &str, words: &[String], nodes: &[String]) -> Result<Va
 }
 
 fn parse_event(event: &str, words: &[String]) -> Result<Value> {
+    if let (Some((name @ ("leader" | "new-leader"), role)), []) = (event.split_once(':'), words) {
+        return Ok(json!({ format!("{name}-of"): role }));
+    }
     let (mut keys, options) = match (event, words) {
         ("exit" | "log" | "file" | "operations", []) => {
             bail!("`await {event}` needs an argument; see `schism ctl --help`")
@@ -35,6 +38,9 @@ fn parse_event(event: &str, words: &[String]) -> Result<Value> {
         ("log", [pattern, rest @ ..]) => (json!({ "pattern": pattern }), rest),
         ("file", [pattern, rest @ ..]) => (json!({ "pattern": parse_yaml(pattern)? }), rest),
         ("operations", [count, rest @ ..]) => (json!({ "count": parse_yaml(count)? }), rest),
+        ("leader" | "new-leader", _) => {
+            bail!("`await {event}` takes no arguments; for a role, write `{event}:ROLE`")
+        }
         _ => bail!("`await {event}` takes no arguments"),
     };
     options.iter().try_for_each(|option| set_option(&mut keys, option))?;

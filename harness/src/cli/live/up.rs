@@ -48,9 +48,9 @@ const SAVED_SUITE: &str = "suite.yaml";
     Examples:\n  schism up\n  schism up etcd -- pytest"
 )]
 pub(crate) struct UpArguments {
-    /// A target, suite or Compose file; default: the bundled store as a Dynamo with five nodes
-    #[arg(default_value = source::BUNDLED, hide_default_value = true)]
-    source: String,
+    /// A target, suite or Compose file, or several targets; default: the bundled store as a Dynamo with five nodes
+    #[arg(value_name = "SOURCE", default_value = source::BUNDLED, hide_default_value = true)]
+    sources: Vec<String>,
     /// The program to run in the cluster's network, and its arguments; default: your shell
     #[arg(last = true)]
     command: Vec<OsString>,
@@ -124,10 +124,14 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
 
 impl UpArguments {
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
-        let mut suite = source::load(&self.source)?;
-        ensure!(!self.workload || !suite.workloads.is_empty(), "{} has no workload", self.source);
+        let mut suite = source::load(&self.sources)?;
+        ensure!(
+            !self.workload || !suite.workloads.is_empty(),
+            "{} has no workload",
+            self.sources[0]
+        );
         let wants_workload =
-            self.workload || !(self.no_workload || source::is_target(&self.source));
+            self.workload || !(self.no_workload || source::is_target(&self.sources[0]));
         let running = if wants_workload && !suite.workloads.is_empty() {
             source::separate_keyspaces(&mut suite)?;
             suite.clone()
@@ -218,7 +222,7 @@ impl Launch<'_> {
         let plan = self.save(&recording).map_err(Failure::harness)?;
         let repeat = self.repeat_command(command_code);
         let result = check_run(&plan, directory, &ending, &repeat, arguments.judge, Some(progress));
-        let status = reporter.add_run(directory.path(), &arguments.source);
+        let status = reporter.add_run(directory.path(), &arguments.sources.join(" "));
         let verdict_code = with_known_failures(result?, status);
         if status == Some(Status::Invalid) && !plan.suite.workloads.is_empty() {
             let keys = self.checked_keys();

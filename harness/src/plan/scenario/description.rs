@@ -29,6 +29,8 @@ impl Trigger {
         match self {
             Trigger::Leader => "a leader".to_owned(),
             Trigger::NewLeader => "another node to become the leader".to_owned(),
+            Trigger::LeaderOf(role) => format!("a leader of `{role}`"),
+            Trigger::NewLeaderOf(role) => format!("another node to become the leader of `{role}`"),
             Trigger::Recovery => "nodes to answer again and commands to end".to_owned(),
             Trigger::Convergence => "the cluster to converge".to_owned(),
             Trigger::Exit(nodes) => format!("an exit{}", nodes.place()),

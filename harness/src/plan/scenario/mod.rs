@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::fault_step::FaultStep;
 pub(crate) use self::validate::{validate, validate_step};
 use crate::plan::fault::AnyFault;
-use crate::plan::fault::selector::{self, Bindings};
+use crate::plan::fault::selector::{self, Bindings, Selector};
 use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
 use crate::plan::suite::{Mistake, Suite};
@@ -102,6 +102,10 @@ pub(crate) enum Trigger {
     Leader,
     /// A node other than `leader` is the leader. It becomes `new-leader`.
     NewLeader,
+    /// This role has a leader.
+    LeaderOf(String),
+    /// This role has another leader than before the faults. That node becomes `new-leader`.
+    NewLeaderOf(String),
     /// All stopped faults are over: their nodes answer, and their commands have ended.
     Recovery,
     /// All members are healthy and connected. Without a workload, their replicas are also equal.
@@ -153,6 +157,24 @@ impl Selection {
     }
 }
 
+impl Trigger {
+    /// Returns the nodes that end a wait for a leader when they lead.
+    pub(crate) fn candidates(
+        &self,
+        bindings: &Bindings,
+        suite: &Suite,
+    ) -> Result<Vec<String>, Mistake> {
+        match self {
+            Trigger::LeaderOf(role) => suite.nodes_of_role(role, &[]),
+            Trigger::NewLeaderOf(role) => {
+                let nodes = suite.nodes_of_role(role, &[])?.into_iter();
+                Ok(nodes.filter(|it| !bindings.leaders.contains(it)).collect())
+            }
+            _ => Ok(bindings.successors()),
+        }
+    }
+}
+
 impl Default for Selection {
     fn default() -> Selection {
         Selection(vec!["all".to_owned()])
@@ -183,7 +205,16 @@ impl ScenarioStep {
     /// Whether a round can only begin once the leader is known.
     pub(crate) fn needs_leader(&self) -> bool {
         matches!(self, ScenarioStep::Await(Trigger::Leader | Trigger::NewLeader))
+            || self.awaited_role().is_some()
             || self.selector_words().iter().any(|it| selector::refers_to_leader(it))
+    }
+
+    /// Returns the role for whose leader this step waits.
+    pub(crate) fn awaited_role(&self) -> Option<&str> {
+        match self {
+            ScenarioStep::Await(Trigger::LeaderOf(role) | Trigger::NewLeaderOf(role)) => Some(role),
+            _ => None,
+        }
     }
 
     fn selection(&self) -> Option<&Selection> {
@@ -206,5 +237,14 @@ impl ScenarioStep {
 pub(crate) fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
     let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
     let words: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
-    Bindings::new(nodes, &words, suite)
+    let mut bindings = Bindings::new(nodes, &words, suite);
+    // After `kill: { nodes: n4 }`, `await: new-leader` means the target of that node.
+    if let Some(Selector::Node(node)) = words.first().map(|it| Selector::parse(it))
+        && words.iter().all(|it| Selector::parse(it).state().is_none())
+        && let Some(role) = suite.roles().iter().find(|it| it.contains(node))
+        && role.ready_made.is_some()
+    {
+        bindings.order.sort_by_key(|it| !role.contains(it));
+    }
+    bindings
 }

@@ -69,6 +69,12 @@ pub(crate) fn validate_step<'s>(
             bindings.new_leader =
                 Some(bindings.order.get(1).ok_or_else(|| refuse("needs a second node"))?.clone());
         }
+        ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, &[])?),
+        ScenarioStep::Await(Trigger::NewLeaderOf(role)) => {
+            let nodes = suite.nodes_of_role(role, &[])?;
+            bindings.new_leader =
+                Some(nodes.get(1).ok_or_else(|| refuse("needs a second node"))?.clone());
+        }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
             Regex::new(pattern)
                 .map_err(|it| refuse(&format!("is not a regular expression: {it}")))?;

@@ -45,19 +45,28 @@ impl ClusterSpec {
         description.program.as_deref()
     }
 
-    /// Whether the harness appoints the primary, and fences the one before.
-    pub(crate) fn is_appointed(&self) -> bool {
-        self.supports(Capability::Failover)
-    }
-
     /// Whether the harness partitions nodes for its own purposes.
     pub(crate) fn needs_partitions(&self) -> bool {
-        self.is_appointed() || self.database().deployment().isolated_reads.is_some()
+        let target = self.database();
+        let deployment = target.deployment();
+        target.supports(Capability::Failover)
+            || deployment.has_role_with_failover
+            || deployment.isolated_reads.is_some()
     }
 
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Keyspaces)
+    }
+}
+
+impl Suite {
+    /// Returns each set of nodes whose primary the harness appoints.
+    pub(crate) fn failover_sets(&self) -> Vec<Vec<String>> {
+        let own = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
+        let mut roles = self.groups();
+        roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote));
+        own.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
     }
 }
 

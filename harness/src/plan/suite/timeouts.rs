@@ -100,6 +100,19 @@ impl Timeouts {
         self.startup().max(Duration::from_mins(1))
     }
 
+    /// Returns the longer of each timeout that both set, and the others as they are set.
+    pub(crate) fn longest(self, other: Timeouts) -> Timeouts {
+        Timeouts {
+            startup: self.startup.max(other.startup),
+            setup: self.setup.max(other.setup),
+            command: self.command.max(other.command),
+            connect: self.connect.max(other.connect),
+            final_reads: self.final_reads.max(other.final_reads),
+            warm_up: self.warm_up.max(other.warm_up),
+            recovery: self.recovery.max(other.recovery),
+        }
+    }
+
     pub(super) fn is_default(&self) -> bool {
         *self == Timeouts::default()
     }

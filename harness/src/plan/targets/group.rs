@@ -26,6 +26,17 @@ pub struct NodeGroup {
     pub volume: Option<String>,
     /// The value of `{{program}}` in templates.
     pub(crate) program: Option<String>,
+    /// Set if the group is a target of its own, which shares no data with the other groups.
+    pub(crate) ready_made: Option<ReadyMade>,
+}
+
+/// What the harness must know of a ready-made target in a role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ReadyMade {
+    /// Whether its built-in client reports the leader and the progress of each replica.
+    pub(crate) has_standing: bool,
+    /// Whether the harness manages its failover.
+    pub(crate) has_promote: bool,
 }
 
 /// The part that a group has in a test.
@@ -56,11 +67,22 @@ impl NodeGroup {
             image: None,
             volume: None,
             program: None,
+            ready_made: None,
         }
     }
 
     pub(crate) fn receives_faults(&self) -> bool {
         self.kind == NodeKind::Tested
+    }
+
+    /// Whether this is a ready-made target that the workloads reach only through other nodes, if at all.
+    pub(crate) fn is_dependency(&self) -> bool {
+        self.ready_made.is_some() && !self.serves_clients
+    }
+
+    /// Whether both groups belong to one target. All roles without `like` do.
+    pub(crate) fn shares_target_with(&self, other: &NodeGroup) -> bool {
+        self.name == other.name || self.ready_made.is_none() && other.ready_made.is_none()
     }
 
     pub(crate) fn contains(&self, node: &str) -> bool {

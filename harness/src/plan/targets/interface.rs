@@ -47,6 +47,12 @@ pub trait Target: Send + Sync {
         BTreeMap::new()
     }
 
+    /// Returns connection strings for stock drivers, by the name of their environment variable. The commands of
+    /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
+    fn connection(&self, _node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        Ok(BTreeMap::new())
+    }
+
     /// Returns the driver for a run in which `node` is the first node, for clients that need its files.
     fn driver_with(&self, _node: &NodeContext) -> Arc<dyn Driver> {
         self.driver()
@@ -230,6 +236,8 @@ pub struct Deployment {
     pub(crate) job_hint: &'static str,
     /// Whether [`Status::catching_up`] is always 0.
     pub(crate) is_always_caught_up: bool,
+    /// Whether a ready-made target in a role has `promote`.
+    pub(crate) has_role_with_failover: bool,
     /// How many nodes hold each key, if the user has said so.
     pub(crate) replicas: Option<usize>,
     /// `None`: local reads need no partition.

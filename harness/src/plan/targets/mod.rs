@@ -35,6 +35,7 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Speaks;
 
 pub use capability::Capability;
+pub(crate) use group::ReadyMade;
 pub use group::{NodeGroup, NodeKind};
 pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
 pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
@@ -170,6 +171,9 @@ pub struct Description {
     /// The user, password and database of the client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<LoginSpec>,
+    /// Connection strings for stock drivers, by the name of their environment variable.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub connection: BTreeMap<String, String>,
     /// What the client implements, as in `{ queue: [enqueue, dequeue] }`, so that other workloads are
     /// refused before the run. The datatypes are `register`, `siblings`, `set`, `transactions`,
     /// `counter`, `unique-ids`, `queue`, `lock`, `log`, `watch` and `custom`. Default: everything.
@@ -325,6 +329,7 @@ impl Description {
             repair: own.repair.or(base.repair),
             client: own.client.or(base.client),
             login: own.login.or(base.login),
+            connection: base.connection.into_iter().chain(own.connection).collect(),
             operations: if inherits_operations { base.operations } else { own.operations },
             metrics: own.metrics.or(base.metrics),
             marks: base.marks.into_iter().chain(own.marks).collect(),

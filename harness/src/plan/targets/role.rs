@@ -12,9 +12,10 @@ use super::{
     Check, Dependencies, Description, MayExit, MembershipCommands, NodeKind, RestartPolicy,
     StopSignal,
 };
-use crate::plan::schema::values::{DurationText, NodeName};
+use crate::plan::schema::values::{DurationText, NodeName, TargetName};
 
-/// A group of nodes that run the same command. Absent keys are inherited from the target, except `setup`.
+/// A group of nodes that run the same command. Absent keys are inherited from `like`, or else from the target,
+/// except `setup` and `connection`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -25,9 +26,13 @@ pub struct NodeRole {
     #[serde(default)]
     #[schemars(with = "Vec<NodeName>")]
     pub nodes: Vec<String>,
-    /// Whether clients and final reads use these nodes. The default is true.
+    /// A ready-made target that these nodes run, with its own replicas, setup and failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    clients: Option<bool>,
+    #[schemars(with = "TargetName")]
+    pub(crate) like: Option<String>,
+    /// Whether clients and final reads use these nodes. The default is true, except with `like`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) clients: Option<bool>,
     /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     faults: Option<bool>,
@@ -89,6 +94,9 @@ pub struct NodeRole {
     /// A command that runs once, when these nodes are ready and before the next role starts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     setup: Vec<String>,
+    /// Connection strings for these nodes, by the name of their environment variable.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    connection: BTreeMap<String, String>,
     /// The commands that change the members of this role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) membership: Option<MembershipCommands>,
@@ -120,7 +128,7 @@ impl NodeRole {
     }
 
     pub(crate) fn serves_clients(&self) -> bool {
-        self.clients.unwrap_or(self.kind() == NodeKind::Tested)
+        self.clients.unwrap_or(self.kind() == NodeKind::Tested && self.like.is_none())
     }
 
     pub(crate) fn kind(&self) -> NodeKind {
@@ -144,20 +152,10 @@ impl NodeRole {
             .map(|(key, _)| key)
     }
 
-    /// Returns the description of this role's nodes.
+    /// Returns the description of this role's nodes. `target` is the one that `like` names, if any.
     pub(crate) fn over(&self, target: &Description) -> Description {
         let NodeRole {
-            program,
-            image,
-            volume,
-            start,
-            files,
-            environment,
-            port,
-            ready,
-            leader,
-            setup,
-            ..
+            program, image, volume, start, files, environment, port, ready, leader, ..
         } = self.clone();
         let own = Description {
             program,
@@ -176,10 +174,17 @@ impl NodeRole {
             may_exit: self.may_exit.clone(),
             after_start: self.after_start.clone(),
             host_names: self.host_names.clone(),
+            connection: self.connection.clone(),
             ..Description::default()
         };
         let mut base = target.clone();
-        if self.kind() != NodeKind::Tested {
+        if self.like.is_none() {
+            base.connection.clear();
+        }
+        if self.kind() != NodeKind::Tested && self.like.is_some() {
+            // Without faults, nothing replaces a leader or a member.
+            base = Description { leader: None, promote: Vec::new(), membership: None, ..base };
+        } else if self.kind() != NodeKind::Tested {
             // These keys describe the servers under test.
             base = Description {
                 port: None,
@@ -194,6 +199,6 @@ impl NodeRole {
                 ..base
             };
         }
-        Description { setup, ..own.over(base) }
+        Description { setup: self.setup.clone(), ..own.over(base) }
     }
 }

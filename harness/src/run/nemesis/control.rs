@@ -104,6 +104,9 @@ pub(crate) struct Attachment {
     pub(crate) run_directory: PathBuf,
     /// `None`: the nodes are on the machine's own network.
     pub(crate) network: Option<NetworkAccess>,
+    /// The connection strings of the targets, by the name of their variable.
+    #[serde(default)]
+    pub(crate) connection: std::collections::BTreeMap<String, String>,
     /// The variables that `setup` has exported.
     #[serde(default)]
     pub(crate) exported: std::collections::BTreeMap<String, String>,

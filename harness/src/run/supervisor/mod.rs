@@ -37,24 +37,22 @@ pub(crate) struct Supervisor<'r> {
     pub(crate) cluster: Cluster,
     pub(crate) nemesis: Nemesis,
     pub(crate) elections: ElectionWatch,
-    /// `None`: the servers elect their leader themselves, or have none.
-    failover: Option<Failover>,
+    /// One for each target whose servers do not elect their primary.
+    failovers: Vec<Failover>,
 }
 
 impl<'r> Supervisor<'r> {
     pub(crate) fn new(run: RunContext<'r>, cluster: Cluster) -> Supervisor<'r> {
         let suite = &run.plan.suite;
-        let failover = suite
-            .cluster
-            .is_appointed()
-            .then(|| Failover::new(suite.client_nodes(), run.recorder.clone()));
+        let sets = suite.failover_sets().into_iter();
+        let failovers = sets.map(|nodes| Failover::new(nodes, run.recorder.clone())).collect();
         let elections = ElectionWatch::new(suite, run.recorder.clone());
         Supervisor {
             run,
             cluster,
             nemesis: Nemesis::new(run.recorder.clone()),
             elections,
-            failover,
+            failovers,
         }
     }
 
@@ -74,7 +72,7 @@ impl<'r> Supervisor<'r> {
 
     /// Finds out which node the servers have begun with as their primary.
     pub(crate) async fn find_primary(&mut self) {
-        if let Some(failover) = &mut self.failover {
+        for failover in &mut self.failovers {
             failover.find_primary(&self.cluster).await;
         }
     }
@@ -105,10 +103,15 @@ impl<'r> Supervisor<'r> {
     }
 
     pub(crate) async fn fail_over(&mut self) -> Result<()> {
-        let Some(failover) = &mut self.failover else { return Ok(()) };
-        failover.look(&mut self.cluster, &self.nemesis).await?;
-        self.nemesis.note_failover(!failover.is_settled());
+        for failover in &mut self.failovers {
+            failover.look(&mut self.cluster, &self.nemesis).await?;
+        }
+        self.nemesis.note_failover(self.is_failing_over());
         Ok(())
+    }
+
+    fn is_failing_over(&self) -> bool {
+        self.failovers.iter().any(|it| !it.is_settled())
     }
 
     /// Waits until a pending election has ended or missed its deadline, and records the result.
@@ -124,8 +127,7 @@ impl<'r> Supervisor<'r> {
 
     /// Waits until the nodes follow the primary, or until `deadline`.
     pub(crate) async fn await_failover(&mut self, deadline: Instant) -> Result<()> {
-        while self.failover.as_ref().is_some_and(|it| !it.is_settled()) && Instant::now() < deadline
-        {
+        while self.is_failing_over() && Instant::now() < deadline {
             self.supervise().await?;
             self.fail_over().await?;
             sleep(GLANCE).await;

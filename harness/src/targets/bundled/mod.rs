@@ -62,6 +62,11 @@ impl Target for Bundled {
         Arc::new(Speaks::Schism)
     }
 
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
+        Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
+    }
+
     fn ports(&self) -> Vec<u16> {
         vec![CLIENT_PORT, PEER_PORT]
     }

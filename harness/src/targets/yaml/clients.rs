@@ -12,6 +12,7 @@ use workloads::{Login, LoginDriver, Speaks};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
+use crate::plan::targets::{Description, NodeContext};
 use crate::targets::templates::CLIENTS_DIRECTORY;
 
 macro_rules! files {
@@ -26,6 +27,11 @@ static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 impl BuiltIn {
+    /// Whether it needs the Python clients even without a workload, for its checks or its setup.
+    pub(super) fn runs_client(&self) -> bool {
+        REFERENCE.is_match(&format!("{:?}", Description { client: None, ..self.description() }))
+    }
+
     /// Returns the package that its client needs, unless `python3` finds it.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
         self.driver.filter(|name| {
@@ -59,10 +65,25 @@ impl Definition {
         self.client.with_login(self.login().unwrap_or_default())
     }
 
+    /// Returns the client for the harness's own requests to `node`. A ready-made target in a role has its own.
+    pub(super) fn client_of(&self, node: &NodeContext) -> LoginDriver {
+        match self.protocol_of(&node.name) {
+            protocol if node.group().is_dependency() => protocol.with_login(Login::default()),
+            protocol => protocol.with_login(self.login().unwrap_or_default()),
+        }
+    }
+
+    pub(super) fn protocol_of(&self, node: &str) -> &Speaks {
+        let own = self.description_of(node).client.as_ref();
+        own.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
+    }
+
     /// Returns the files to write into a node's directory.
     pub(super) fn client_files(&self, plan: &Plan) -> impl Iterator<Item = (String, String)> {
         let templates = format!("{:?} {:?}", self.description, plan.faults);
-        let files = if REFERENCE.is_match(&templates) { FILES } else { &[] };
+        let is_needed = REFERENCE.is_match(&templates)
+            || self.role_bases.iter().flatten().any(BuiltIn::runs_client);
+        let files = if is_needed { FILES } else { &[] };
         files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }
 

@@ -34,6 +34,7 @@ impl Description {
             ("host-names", !self.host_names.is_empty()),
             ("promote", !promote.is_empty()),
             ("client", client.is_some()),
+            ("connection", !self.connection.is_empty()),
             ("membership", self.membership.is_some()),
             ("fail-on-log", !self.fail_on_log.is_empty()),
             ("roles", !self.roles.is_empty()),
@@ -56,6 +57,7 @@ impl Description {
             base: None,
             description: self.over(base),
             by_role: Vec::new(),
+            role_bases: Vec::new(),
         };
         let address: std::net::SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });

@@ -14,10 +14,17 @@ use crate::targets::templates::{Templates, Variables};
 
 impl Definition {
     pub(super) fn templates(&self, variables: Variables) -> Templates {
-        let members = variables.members.len();
-        let replicas = self.description.replicas.map_or(members, |it| it.min(members));
         let groups = self.groups(std::slice::from_ref(&variables.node));
-        Templates::new(&groups, variables).with(context! { replicas })
+        let members = variables.clone().within_target(&groups).members.len();
+        let replicas = self.description_of(&variables.node).replicas;
+        let replicas = replicas.map_or(members, |it| it.min(members));
+        // Validation has reported the mistakes.
+        let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
+        let templates = Templates::new(&groups, variables).with(context! { replicas });
+        match connection {
+            Some(Ok(connection)) => templates.with(context! { connection }),
+            _ => templates,
+        }
     }
 
     pub(super) fn example_variables(&self, node: &str) -> Variables {
@@ -39,6 +46,7 @@ impl Definition {
 
     /// Renders all templates for one node of each role.
     pub(super) fn validate_templates(&self) -> Result<(), Mistake> {
+        self.render_connection(&self.example_variables("n1"))?;
         for node in self.example_nodes() {
             self.render_launch(self.example_variables(node), None).map_err(|mut mistake| {
                 if let Some(index) = self.role_index(node) {
@@ -114,7 +122,7 @@ impl Templates {
         })
     }
 
-    fn map(
+    pub(super) fn map(
         &self,
         field: &str,
         map: &BTreeMap<String, String>,

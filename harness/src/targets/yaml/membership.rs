@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use minijinja::context;
 use workloads::BoxFuture;
 
-use super::{Definition, Templates};
+use super::{Definition, Templates, Variables};
 use crate::plan::suite::{Mistake, steps};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use crate::plan::targets::{MembershipCommands, NodeContext};
@@ -77,12 +77,10 @@ impl Definition {
             .iter()
             .position(|it| it.name == *subject)
             .expect("plans name only nodes of the cluster");
-        let templates = with_subject(
-            self.templates(via.into()),
-            subject,
-            index + 1,
-            via.nodes[index].address.ip(),
-        );
+        let variables = Variables { node: subject.clone(), number: index + 1, ..via.into() };
+        let number = variables.within_target(&via.groups).number;
+        let ip = via.nodes[index].address.ip();
+        let templates = with_subject(self.templates(via.into()), subject, number, ip);
         Ok(templates.command("membership", command)?)
     }
 }

@@ -1,15 +1,18 @@
 //! A target that YAML describes: templates for its commands and files, and a built-in or subprocess client.
 
+mod built_in;
 pub(crate) mod clients;
+mod connection;
 mod joining;
 mod launch;
 mod membership;
 mod operations;
+mod ready_made;
 mod roles;
 mod setup;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -17,6 +20,8 @@ use itertools::Itertools as _;
 use tokio::net::TcpStream;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
+pub(crate) use self::built_in::BuiltIn;
+pub(crate) use self::ready_made::for_role;
 pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
 use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
@@ -29,44 +34,6 @@ use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{Check, Description, NodeKind};
 
-/// A description that is part of schism.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct BuiltIn {
-    pub(crate) name: &'static str,
-    /// How to install its program.
-    pub(crate) install: &'static str,
-    /// The Python package that its client imports, if any.
-    pub(crate) driver: Option<&'static str>,
-    pub(crate) text: &'static str,
-}
-
-impl BuiltIn {
-    pub(super) const fn new(
-        name: &'static str,
-        install: &'static str,
-        text: &'static str,
-    ) -> BuiltIn {
-        BuiltIn { name, install, driver: None, text }
-    }
-
-    pub(super) const fn with_driver(self, package: &'static str) -> BuiltIn {
-        BuiltIn { driver: Some(package), ..self }
-    }
-
-    pub(crate) fn description(&self) -> Description {
-        // Every question about a suite's capabilities gets here.
-        static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());
-        let parse =
-            || serde_yaml::from_str(self.text).expect("a test parses every built-in target");
-        PARSED
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(self.name)
-            .or_insert_with(parse)
-            .clone()
-    }
-}
-
 /// A complete description.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Definition {
@@ -78,6 +45,8 @@ pub(crate) struct Definition {
     description: Description,
     /// The complete description of each role.
     by_role: Vec<Description>,
+    /// The target that each role names in `like`.
+    role_bases: Vec<Option<BuiltIn>>,
 }
 
 impl Definition {
@@ -92,13 +61,17 @@ impl Definition {
             );
         }
         if !description.promote.is_empty() {
-            if own.membership.is_some() || own.roles.iter().any(|it| it.membership.is_some()) {
+            if own.membership.is_some()
+                || own.roles.iter().any(|it| it.membership.is_some() && it.like.is_none())
+            {
                 return refuse(
                     "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
                 );
             }
             description.membership = None;
         }
+        let role_bases = ready_made::find_bases(&description)?;
+        ready_made::assign_clients(&mut description, &role_bases)?;
         let Some(client) = description.client.clone() else {
             return refuse(
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
@@ -115,15 +88,20 @@ impl Definition {
                 role.nodes.push(role.name.clone());
             }
         }
-        let by_role = description.roles.iter().map(|it| it.over(&description)).collect_vec();
+        let by_role = ready_made::describe_roles(&description, &role_bases);
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
-        let (name, base) = (name.cloned().unwrap_or_default(), base.copied());
-        Ok(Definition { name, client, compose: own.compose.clone(), base, description, by_role })
-    }
-
-    fn has_subprocess_client(&self) -> bool {
-        matches!(self.client, Speaks::Command(_))
+        let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
+        let compose = own.compose.clone();
+        Ok(Definition {
+            name,
+            client,
+            compose,
+            base: base.copied(),
+            description,
+            by_role,
+            role_bases,
+        })
     }
 
     fn repair_command(&self) -> &[String] {
@@ -149,13 +127,18 @@ impl Definition {
         let description = self.description_of(&node.name);
         match &description.ready {
             None if !node.group().receives_faults() && description.port.is_none() => Ok(()),
-            None if !node.group().serves_clients => {
+            None if !has_client(node) => {
                 TcpStream::connect(node.address).await.map(drop).with_context(failed)
             }
-            None => self.logged_in().greet(node.address).await.with_context(failed),
+            None => self.client_of(node).greet(node.address).await.with_context(failed),
             Some(check) => self.passes(node, "ready", check).await,
         }
     }
+}
+
+/// Whether the harness has a client for the protocol of `node`.
+fn has_client(node: &NodeContext) -> bool {
+    node.group().serves_clients || node.group().ready_made.is_some()
 }
 
 fn validate_replicas(description: &Description) -> Result<(), Mistake> {
@@ -182,7 +165,16 @@ impl Target for Definition {
         let mut launch = self.render_launch(node.into(), None)?;
         launch.files = self.client_files(plan).chain(launch.files).collect();
         launch.depends_on = self.dependencies_of(&node.name);
-        Ok(Launch { install: self.base.map(|it| it.install.to_owned()), ..launch })
+        let base = self.role_base(&node.name);
+        if base.is_none() && self.has_ready_made_roles() {
+            launch.environment =
+                self.connection(node)?.into_iter().chain(launch.environment).collect();
+        }
+        Ok(Launch { install: base.or(self.base).map(|it| it.install.to_owned()), ..launch })
+    }
+
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        Ok(self.render_connection(&node.into())?)
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
@@ -201,6 +193,7 @@ impl Target for Definition {
         Deployment {
             job_hint: "If it is meant to exit, give it a role with `job: true`",
             is_always_caught_up: true,
+            has_role_with_failover: self.ready_made_roles().any(|(_, it)| !it.promote.is_empty()),
             replicas: self.description.replicas,
             isolated_reads: self.description.isolated_reads,
             ..Deployment::default()
@@ -213,7 +206,9 @@ impl Target for Definition {
 
     fn check_prerequisites(&self) -> Result<()> {
         self.login().map_err(anyhow::Error::msg)?;
-        let Some(package) = self.missing_driver() else { return Ok(()) };
+        let bases = self.role_bases.iter().flatten().filter(|it| it.runs_client());
+        let missing = bases.filter_map(BuiltIn::missing_driver).next();
+        let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
         anyhow::bail!("the client needs python3 with {package}: pip install {package}")
     }
 
@@ -243,14 +238,18 @@ impl Target for Definition {
 
     fn ports(&self) -> Vec<u16> {
         let own = self.example_nodes().map(|node| self.port_of(node));
-        own.chain(self.description.other_ports.iter().copied()).unique().collect()
+        let others = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
+        own.chain(others.copied()).unique().collect()
     }
 
     fn capabilities(&self) -> Vec<Capability> {
         let has_standing = self.client.has_standing();
         let descriptions = || self.node_descriptions().iter();
+        let has_leader = has_standing
+            || self.has_role_with_standing()
+            || descriptions().any(|it| it.leader.is_some());
         let capabilities = [
-            (Capability::Leader, has_standing || descriptions().any(|it| it.leader.is_some())),
+            (Capability::Leader, has_leader),
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
             (Capability::Digests, has_standing),
@@ -284,7 +283,7 @@ impl Target for Definition {
     }
 
     fn marks(&self) -> BTreeMap<String, Sign> {
-        self.description.marks.clone()
+        self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect()
     }
 
     fn uses_program(&self) -> bool {
@@ -303,7 +302,9 @@ impl Target for Definition {
         nodes: &'a [NodeContext],
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async {
-            self.run_setup(&self.description.setup, suite, nodes).await?;
+            let mut own = nodes.to_vec();
+            own.sort_by_key(|it| it.group().ready_made.is_some());
+            self.run_setup(&self.description.setup, suite, &own).await?;
             let serving =
                 nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
             self.prepare_for_clients(suite, &serving).await?;
@@ -330,15 +331,15 @@ impl Target for Definition {
     ) -> BoxFuture<'a, Result<ReplicaState>> {
         let timeout = node.timeouts.connect.unwrap_or(timeout);
         Box::pin(async move {
-            if !node.group().serves_clients {
+            if !has_client(node) {
                 return self.ready(node, timeout).await.map(|()| ReplicaState::default());
             }
             if let Err(error) = self.ready(node, timeout).await
-                && !self.logged_in().is_up_to_date(node.address, timeout).await
+                && !self.client_of(node).is_up_to_date(node.address, timeout).await
             {
                 return Err(error);
             }
-            let replica = self.logged_in().replica_standing(node.address, timeout).await?;
+            let replica = self.client_of(node).replica_standing(node.address, timeout).await?;
             let position = replica.as_ref().map(|it| it.received);
             let digests = replica.into_iter().map(|it| (it.group, it.progress)).collect();
             Ok(ReplicaState { busy: None, digests, position })
@@ -351,12 +352,12 @@ impl Target for Definition {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<Standing>> {
         Box::pin(async move {
-            let standing = if !node.group().serves_clients {
+            let standing = if !has_client(node) {
                 None
-            } else if self.description.promote.is_empty() {
-                self.logged_in().standing(node.address, timeout).await?
+            } else if self.description_of(&node.name).promote.is_empty() {
+                self.client_of(node).standing(node.address, timeout).await?
             } else {
-                self.logged_in().candidate_standing(node.address, timeout).await?
+                self.client_of(node).candidate_standing(node.address, timeout).await?
             };
             let standing = standing.unwrap_or_default();
             let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
@@ -372,8 +373,9 @@ impl Target for Definition {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let command =
-                self.templates(node.into()).command("promote", &self.description.promote)?;
+            let command = self
+                .templates(node.into())
+                .command("promote", &self.description_of(&node.name).promote)?;
             node.run(&command, timeout).await
         })
     }

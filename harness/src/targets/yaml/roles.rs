@@ -1,9 +1,12 @@
 //! Looks up the settings of a node, which its role may override.
 
+use workloads::Speaks;
+
 use super::Definition;
 use crate::plan::suite::{Mistake, steps};
 use crate::plan::targets::{
-    DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, resolve_dependencies,
+    DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMade,
+    resolve_dependencies,
 };
 
 impl Definition {
@@ -26,6 +29,10 @@ impl Definition {
                 image: description.image.clone(),
                 volume: description.volume.clone(),
                 program: description.program.clone(),
+                ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMade {
+                    has_standing: description.client.as_ref().is_some_and(Speaks::has_standing),
+                    has_promote: !description.promote.is_empty(),
+                }),
             }
         });
         groups.collect()

@@ -10,9 +10,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use checker::Function;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use workloads::BrokenClient;
+use workloads::{BrokenClient, Speaks};
 
-use super::Definition;
+use super::{Definition, has_client};
 use crate::plan::suite::{Load, Suite};
 use crate::plan::targets::NodeContext;
 
@@ -47,13 +47,19 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
 }
 
 impl Definition {
-    /// Runs the `setup` of the role that `nodes` have, if they have one.
+    /// Sets up the role that `nodes` have, if they have one: first as its `like` does, and then by its own `setup`.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let Some(index) = nodes.first().and_then(|it| self.role_index(&it.name)) else {
             return Ok(());
         };
-        let result = self.run_setup(&self.by_role[index].setup, suite, nodes).await;
-        result.with_context(|| {
+        let set_up = async {
+            if let Some(base) = &self.role_bases[index] {
+                self.run_setup(&base.description().setup, suite, nodes).await?;
+                self.prepare_for_clients(suite, nodes).await?;
+            }
+            self.run_setup(&self.by_role[index].setup, suite, nodes).await
+        };
+        set_up.await.with_context(|| {
             format!("`setup` of the role `{}` failed", self.description.roles[index].name)
         })
     }
@@ -69,7 +75,7 @@ impl Definition {
         let command = self.templates(node.into()).command("setup", setup)?;
         let may_be_early = nodes.iter().any(|it| {
             self.description_of(&it.name).ready.is_none()
-                && (self.has_subprocess_client() || !it.group().serves_clients)
+                && (matches!(self.protocol_of(&it.name), Speaks::Command(_)) || !has_client(it))
         });
         if may_be_early {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
@@ -113,8 +119,8 @@ impl Definition {
         let mut reason = "no node answered".to_owned();
         // NATS ignores requests until it has a metadata leader, so early attempts must be short.
         let mut attempt_timeout = Duration::from_secs(1);
-        for NodeContext { name, address, .. } in nodes.iter().cycle() {
-            let client = self.logged_in();
+        for node @ NodeContext { name, address, .. } in nodes.iter().cycle() {
+            let client = self.client_of(node);
             let prepared = client.prepare(*address, nodes.len());
             match timeout(attempt_timeout, prepared).await {
                 Ok(Ok(())) => break,

@@ -5,6 +5,7 @@ mod calls;
 mod external;
 mod lifetime;
 mod mechanisms;
+mod several_targets;
 mod verdicts;
 
 use std::io::{BufRead, BufReader};

@@ -7,7 +7,7 @@ use workloads::Speaks;
 
 use super::RoundContext;
 use crate::cluster::probe::Probe;
-use crate::cluster::quiescence::quiesce;
+use crate::cluster::quiescence::{compare_dependencies, quiesce};
 use crate::cluster::tasks::JoinSet;
 use crate::plan::targets::Capability;
 use crate::run::GLANCE;
@@ -46,16 +46,23 @@ async fn check(nodes: BTreeMap<String, Probe>, compares: bool) -> Result<(), Str
         health.map_err(|error| format!("{name}: {error:#}"))?;
     }
     check_single_leaders(&nodes).await?;
-    if compares { quiesce(&nodes, Duration::ZERO, GLANCE).await.map(drop) } else { Ok(()) }
+    if !compares {
+        return Ok(());
+    }
+    quiesce(&nodes, Duration::ZERO, GLANCE).await?;
+    compare_dependencies(&nodes).await
 }
 
 /// A deposed primary may look healthy, and accept writes that it will lose. Only built-in clients tell shards apart.
 async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {
-        let knows_shards = !matches!(probe.target.protocol(), None | Some(Speaks::Command(_)));
+        let knows_shards = match probe.node.group().ready_made {
+            Some(target) => target.has_standing,
+            None => !matches!(probe.target.protocol(), None | Some(Speaks::Command(_))),
+        };
         if !knows_shards || !probe.target.supports(Capability::Leader) {
-            break;
+            continue;
         }
         let role = probe.role(NODE_TIMEOUT).await.map_err(|error| format!("{name}: {error:#}"))?;
         if role.leads

@@ -1,8 +1,16 @@
 //! The order of nodes from which the selectors of a round choose.
 
+use itertools::Itertools as _;
+
 use super::RoundContext;
 use crate::cluster::leadership::LeaderQuery;
 use crate::plan::fault::selector::Bindings;
+
+/// Returns all nodes that lead. That of another shard may have been too slow for `query`, and must not count as a
+/// new leader later.
+pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<String> {
+    query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
+}
 
 /// Orders the nodes for the selectors: the leader, its followers with those that faults hold last, and other roles.
 pub(super) fn put_leader_first(

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::Instant;
 
 use super::RoundContext;
-use super::node_order::put_leader_first;
+use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::Listener;
 use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
@@ -174,6 +173,9 @@ impl Round {
         {
             return false;
         }
+        if self.act.steps.iter().any(|it| it.awaited_role().is_some()) {
+            bindings.leaders = known_leaders(&self.leader, cx);
+        }
         (self.bindings, self.since) = (bindings, Instant::now());
         !self.bindings.order.is_empty()
     }
@@ -195,9 +197,13 @@ impl Round {
         let mut bindings = self.members(steps, cx.cluster);
         put_leader_first(&mut bindings, query, cx)?;
         let new_leader = self.bindings.new_leader.clone();
-        // The leader of another shard may have been too slow for this query, and must not count as a new one.
-        let leaders =
-            query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect();
+        let mut leaders = known_leaders(query, cx);
+        // An active fault may have deposed the leader of another role already.
+        if !self.faults.is_empty() && !self.bindings.leaders.is_empty() {
+            leaders.retain(|it| bindings.order.contains(it));
+            let former = self.bindings.leaders.iter();
+            leaders.extend(former.filter(|it| !bindings.order.contains(it)).cloned());
+        }
         Ok(Bindings { new_leader, leaders, ..bindings })
     }
 
@@ -274,10 +280,13 @@ impl Round {
             self.leader = query;
             return Ok(bindings.map(|it| self.bindings = it).is_ok());
         }
-        if *trigger == Trigger::NewLeader {
-            self.bindings.new_leader =
-                self.leader.poll(cx.cluster, &self.bindings.successors()).ok();
-            return Ok(self.bindings.new_leader.is_some());
+        if let Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) = trigger {
+            let nodes = trigger.candidates(&self.bindings, &cx.cluster.plan.suite)?;
+            let Ok(leader) = self.leader.poll(cx.cluster, &nodes) else { return Ok(false) };
+            if !matches!(trigger, Trigger::LeaderOf(_)) {
+                self.bindings.new_leader = Some(leader);
+            }
+            return Ok(true);
         }
         Ok(!self.stopped.iter().any(|fault| cx.nemesis.recovering.contains_key(fault)))
     }

@@ -39,7 +39,11 @@ impl Listener {
             selection.nodes(bindings, &cx.cluster.plan.suite).map_err(ImpossibleStep::from)
         };
         Ok(Some(match trigger {
-            Trigger::Leader | Trigger::NewLeader | Trigger::Recovery => return Ok(None),
+            Trigger::Leader
+            | Trigger::NewLeader
+            | Trigger::LeaderOf(_)
+            | Trigger::NewLeaderOf(_)
+            | Trigger::Recovery => return Ok(None),
             Trigger::Convergence => Listener::Convergence(ConvergenceQuery::default()),
             Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {

@@ -2,6 +2,7 @@
 //!
 //! Their futures own what they need, so that a paused node delays no fault.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use itertools::Itertools as _;
@@ -29,6 +30,7 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
         anyhow::Ok(serde_json::to_value(Attachment {
             nodes: suite.node_names().iter().map(|it| (it.clone(), addresses[it])).collect(),
             serving,
+            connection: connection(&supervisor.cluster)?,
             exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: NetworkAccess::of_this_run(session.outer_process, hosts)?,
@@ -36,6 +38,17 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
     };
     let json = describe().map_err(|error| CallError::Failed(format!("{error:#}")))?;
     Ok(Answer { text: String::new(), json })
+}
+
+/// Returns the connection strings of the current members. One with a single address has that of the leader.
+fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
+    let suite = &cluster.plan.suite;
+    let mut node = cluster.contexts(&suite.node_names()[..1]).remove(0);
+    for peer in &mut node.nodes {
+        peer.is_spare = cluster.is_spare(&peer.name);
+    }
+    node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|it| *it == peer.name));
+    suite.cluster.database().connection(&node)
 }
 
 pub(super) fn status(
@@ -91,12 +104,22 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     };
     let name = &probe.node.name;
     let address = probe.node.address;
+    let group = probe.node.group();
+    // The leaders of several targets are told apart by their roles.
+    let roles = probe.node.groups.iter().filter(|it| it.receives_faults());
+    let role = match roles.clone().map(|it| it.name.len()).max() {
+        Some(width) if roles.clone().any(|it| it.ready_made.is_some()) => {
+            format!("{:width$}  ", group.name)
+        }
+        _ => String::new(),
+    };
     let leader = if is_leader { "leader " } else { "" };
     let peers = view.as_ref().map(ToString::to_string).unwrap_or_default();
     Answer {
-        text: format!("{name:width$}  {address:16}  {state:11}  {leader}{peers}"),
+        text: format!("{name:width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({
             "name": name, "address": address, "state": state, "leader": is_leader, "peers": view,
+            "role": Some(&group.name).filter(|it| !it.is_empty()),
         }),
     }
 }

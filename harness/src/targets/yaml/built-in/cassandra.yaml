@@ -88,6 +88,8 @@ stop-timeout: 2m
 # Java reports SIGTERM in its exit code.
 stop-exit-code: 143
 client: { command: [python3, "{{clients}}/cassandra_client.py"] }
+connection:
+  CASSANDRA_CONTACT_POINTS: "{{members|map(attribute='ip')|join(',')}}"
 operations:
   register: [read, write, delete, read-replica]
   set: [read, add, read-replica]

@@ -37,6 +37,8 @@ stop-timeout: 1m
 # An agent exits with 0 only if it has left the cluster.
 stop-exit-code: 1
 client: { command: [python3, "{{clients}}/consul_client.py"] }
+connection:
+  CONSUL_HTTP_ADDR: "{{ip}}:{{port}}"
 operations:
   register: [read, write, cas, delete, read-replica]
   set: [read, add, read-replica]

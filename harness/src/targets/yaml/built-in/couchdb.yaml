@@ -56,6 +56,8 @@ setup: [python3, "{{clients}}/couchdb_client.py", --setup, "{{port}}", "{{ membe
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: { command: [python3, "{{clients}}/couchdb_client.py"] }
+connection:
+  COUCHDB_URL: "http://schism:schism@{{ip}}:{{port}}"
 operations:
   register: [read, write, delete, read-replica]
   siblings: [read, write, delete, read-replica]

@@ -63,6 +63,9 @@ ready: { http: "http://{{ip}}:{{port}}/health?exclude=NOSPACE" }
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: etcd
+connection:
+  # With ETCDCTL_ENDPOINTS, etcdctl would refuse the option --endpoints.
+  ETCD_ENDPOINTS: "http://{{addresses|replace(',', ',http://')}}"
 membership:
   list: [curl, --silent, --show-error, --fail, --max-time, "1", --data, "{}", "http://{{ip}}:{{port}}/v3/cluster/member/list"]
   remove: [sh, "{{home}}/remove.sh", "{{subject.ip}}"]

@@ -74,6 +74,8 @@ setup: [python3, "{{clients}}/mysql_client.py", --setup, "{{ip}}", "{{port}}"]
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mysql_client.py"] }
+connection:
+  DATABASE_URL: "mysql://schism@{{ip}}:{{port}}/schism"
 operations:
   register: [read, write, cas, delete, read-replica]
   set: [read, add, read-replica]

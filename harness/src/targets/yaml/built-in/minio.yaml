@@ -28,3 +28,10 @@ ready: { http: "http://{{ip}}:{{port}}/minio/health/cluster" }
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: s3
+connection:
+  AWS_ENDPOINT_URL: "http://{{ip}}:{{port}}"
+  AWS_ACCESS_KEY_ID: "GK{{'0' * 24}}"
+  AWS_SECRET_ACCESS_KEY: "{{'0' * 64}}"
+  AWS_DEFAULT_REGION: us-east-1
+  AWS_REGION: us-east-1
+  S3_BUCKET: schism

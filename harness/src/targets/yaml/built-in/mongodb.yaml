@@ -25,6 +25,8 @@ leader: { command: [python3, -S, "{{clients}}/mongodb_admin.py", leader, "{{home
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/mongodb_client.py"] }
+connection:
+  MONGODB_URI: "mongodb://{{addresses}}/?replicaSet=schism"
 operations:
   register: [read, write, cas, delete, read-replica]
   set: [read, add, read-replica]

@@ -24,3 +24,5 @@ start: ["{{program}}", --config, "{{home}}/nats.conf"]
 stop-signal: SIGINT
 stop-timeout: 1m
 client: nats
+connection:
+  NATS_URL: "nats://{{addresses|replace(',', ',nats://')}}"

@@ -75,6 +75,10 @@ promote: ["{{exec}}", sh, "{{home}}/promote.sh"]
 stop-signal: SIGINT
 stop-timeout: 2m
 client: postgres
+connection:
+  DATABASE_URL: "postgresql://schism@{{addresses}}/postgres{% if members|length > 1 %}?target_session_attrs=read-write{% endif %}"
+  # For drivers that take only one host.
+  DATABASE_PRIMARY_URL: "postgresql://schism@{{ip}}:{{port}}/postgres"
 marks:
   crash-recovery: { log: database system was (interrupted|not properly shut down) }
   promoted: { log: selected new timeline }

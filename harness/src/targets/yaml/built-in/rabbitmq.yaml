@@ -48,5 +48,7 @@ ready: { tcp: "{{ip}}:{{port}}" }
 stop-signal: SIGTERM
 stop-timeout: 2m
 client: { command: [python3, "{{clients}}/rabbitmq_client.py"] }
+connection:
+  AMQP_URL: "amqp://guest:guest@{{ip}}:{{port}}/%2F"
 operations:
   queue: [enqueue, dequeue]

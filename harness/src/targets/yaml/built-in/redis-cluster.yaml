@@ -34,6 +34,8 @@ setup:
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: redis-cluster
+connection:
+  REDIS_URL: "redis://{{ip}}:{{port}}"
 marks:
   full-resync: { log: Full resync from }
   partial-resync: { log: Successful partial resynchronization }

@@ -39,6 +39,10 @@ start:
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: redis
+connection:
+  REDIS_URL: "redis://{{ip}}:{{port}}"
+  REDIS_SENTINELS: "{% for m in members %}{{m.ip}}:26379{% if not loop.last %},{% endif %}{% endfor %}"
+  REDIS_SENTINEL_SERVICE: main
 marks:
   full-resync: { log: Full resync from }
   partial-resync: { log: Successful partial resynchronization }

@@ -43,6 +43,8 @@ leader: { command: [bash, -c, "exec <>/dev/tcp/{{ip}}/{{port}} && printf srvr >&
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: { command: [python3, "{{clients}}/zookeeper_client.py"] }
+connection:
+  ZOOKEEPER_HOSTS: "{{addresses}}"
 operations:
   register: [read, write, cas, delete, read-replica]
   set: [read, add, read-replica]

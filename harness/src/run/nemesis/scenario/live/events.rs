@@ -22,6 +22,10 @@ impl LiveScenario {
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
+        if call.step.awaited_role().is_some() {
+            let mut bindings = self.round.bindings.clone();
+            validate_step(&call.step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
+        }
         // Here `leader` is the node that led before the last fault, as in `await exit leader`.
         let is_unbound = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
         if is_unbound || *trigger == Trigger::Leader {
@@ -36,7 +40,9 @@ impl LiveScenario {
                 call.answer = leader_answer(&self.round.bindings.order[0]);
                 return Ok(CallState::Done);
             }
-            Trigger::NewLeader => self.await_new_leader(call, cx),
+            Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
+                self.await_leader(trigger, call, cx)?
+            }
             Trigger::Recovery => super::faults::recovery(&self.round.stopped, cx)?,
             _ => {
                 if call.listener.is_none() {
@@ -55,16 +61,35 @@ impl LiveScenario {
         Ok(state)
     }
 
-    fn await_new_leader(&mut self, call: &mut OpenCall, cx: &RoundContext<'_>) -> CallState {
+    fn await_leader(
+        &mut self,
+        trigger: &Trigger,
+        call: &mut OpenCall,
+        cx: &RoundContext<'_>,
+    ) -> Result<CallState> {
         let bindings = &mut self.round.bindings;
-        let Ok(leader) = call.leader.poll(cx.cluster, &bindings.successors()) else {
-            let former = bindings.leaders.join(" or ");
-            return CallState::Waiting(format!("no node has replaced {former} as the leader"));
+        let is_new = !matches!(trigger, Trigger::LeaderOf(_));
+        let nodes = trigger.candidates(bindings, &cx.cluster.plan.suite)?;
+        let leader = match call.leader.poll(cx.cluster, &nodes) {
+            Ok(leader) => leader,
+            Err(reason) if !is_new => return Ok(CallState::Waiting(reason.to_owned())),
+            Err(_) => {
+                let group = |node: &String| cx.cluster.nodes()[node].probe.node.group();
+                let is_peer = |it: &&String| nodes.iter().any(|node| group(it).contains(node));
+                let mut former: Vec<_> = bindings.leaders.iter().filter(is_peer).cloned().collect();
+                if former.is_empty() {
+                    former.clone_from(&bindings.leaders);
+                }
+                let reason = format!("no node has replaced {} as the leader", former.join(" or "));
+                return Ok(CallState::Waiting(reason));
+            }
         };
         call.answer = leader_answer(&leader);
-        bindings.new_leader = Some(leader);
-        self.has_leader_changed = true;
-        CallState::Done
+        if is_new {
+            bindings.new_leader = Some(leader);
+            self.has_leader_changed = true;
+        }
+        Ok(CallState::Done)
     }
 
     fn start_listener(

@@ -1,0 +1,82 @@
+//! The key `connection`: environment variables with which stock drivers find a target or a role.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use itertools::Itertools as _;
+use minijinja::context;
+
+use super::{Definition, Templates, Variables};
+use crate::plan::suite::{Mistake, steps};
+
+type Strings = BTreeMap<String, String>;
+
+impl Definition {
+    /// Returns the connection strings of the target and its roles, with members in the order of `variables`.
+    ///
+    /// Where several define a variable, the first has it, and each role also has it after its own name.
+    pub(super) fn render_connection(&self, variables: &Variables) -> Result<Strings, Mistake> {
+        let roles = &self.description.roles;
+        let is_served = |node: &str| match self.role_index(node) {
+            Some(index) => roles[index].serves_clients(),
+            None => roles.is_empty(),
+        };
+        let mut all = self.render_for(&self.description.connection, variables, &is_served)?;
+        let mut by_role = Vec::new();
+        for (index, role) in roles.iter().enumerate() {
+            let prefix = role.name.to_ascii_uppercase().replace('-', "_");
+            let mut templates = self.by_role[index].connection.clone();
+            if role.like.is_some() && is_variable(&format!("_{prefix}")) {
+                templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
+            }
+            let is_member = |node: &str| role.nodes.iter().any(|it| it == node);
+            let strings =
+                self.render_for(&templates, variables, &is_member).map_err(|mut it| {
+                    it.path.splice(1..1, ["roles".into(), index.into()]);
+                    it
+                })?;
+            by_role.extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
+        }
+        let counts = all.keys().chain(by_role.iter().map(|(_, name, _)| name)).cloned().counts();
+        for (prefix, name, value) in by_role {
+            if counts[&name] > 1 {
+                all.insert(format!("{prefix}_{name}"), value.clone());
+            }
+            all.entry(name).or_insert(value);
+        }
+        Ok(all)
+    }
+
+    /// Renders `templates` for the members that `is_member` selects, if there are any.
+    fn render_for(
+        &self,
+        templates: &Strings,
+        variables: &Variables,
+        is_member: &dyn Fn(&str) -> bool,
+    ) -> Result<Strings, Mistake> {
+        if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
+            let message = "must consist of letters, digits and `_`, and not begin with a digit";
+            return Err(Mistake::at(steps!["target", "connection", name.as_str()], message));
+        }
+        let nodes = variables.members.iter().chain(&variables.support_nodes);
+        let nodes = nodes.filter(|it| is_member(&it.node)).collect_vec();
+        let Some(first) = nodes.first().filter(|_| !templates.is_empty()) else {
+            return Ok(Strings::new());
+        };
+        let addresses = nodes.iter().map(|it| SocketAddr::new(it.ip, self.port_of(&it.node)));
+        let own = context! {
+            ip => first.ip,
+            port => self.port_of(&first.node),
+            addresses => addresses.format(",").to_string(),
+            members => nodes,
+        };
+        let variables = Variables { node: first.node.clone(), ..variables.clone() };
+        let groups = self.node_groups(std::slice::from_ref(&first.node));
+        Templates::new(&groups, variables).with(own).map("connection", templates)
+    }
+}
+
+fn is_variable(name: &str) -> bool {
+    name.starts_with(|it: char| !it.is_ascii_digit())
+        && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+}

@@ -1,0 +1,221 @@
+//! Ready-made targets in roles, as in `{ name: db, nodes: [n1, n2, n3], like: postgres }`.
+//!
+//! Such a role inherits nothing from the suite's target. Its templates see only its own nodes, and the harness asks
+//! these through the role's own client. Workloads use at most one of these roles, and then no other role, because a
+//! checker takes all nodes that serve clients for one database.
+
+use itertools::Itertools as _;
+use workloads::Speaks;
+
+use super::{BuiltIn, Definition};
+use crate::plan::suite::{Mistake, steps};
+use crate::plan::targets::{Description, NodeKind, NodeRole, Sign};
+use crate::targets::registry;
+
+/// Returns the target that each role names in `like`.
+pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, Mistake> {
+    let roles = target.roles.iter().enumerate();
+    roles.map(|(index, role)| find_base(role).map_err(|it| refuse(index, "like", it))).collect()
+}
+
+fn find_base(role: &NodeRole) -> Result<Option<BuiltIn>, String> {
+    let Some(name) = &role.like else { return Ok(None) };
+    let base = for_role(name)?;
+    if role.kind() == NodeKind::Job {
+        return Err("cannot be combined with `job`".to_owned());
+    }
+    if role.membership.is_some() && !base.description().promote.is_empty() {
+        return Err(format!("cannot be combined with `membership`, because {name} has `promote`"));
+    }
+    Ok(Some(base))
+}
+
+/// Returns the target `name`, or why a role cannot run it.
+pub(crate) fn for_role(name: &str) -> Result<BuiltIn, String> {
+    let fits = |it: &&BuiltIn| it.description().roles.is_empty();
+    let why = match registry::built_in(name) {
+        Some(base) if fits(&base) => return Ok(*base),
+        Some(_) => format!("{name} has roles of its own"),
+        None if registry::names().iter().any(|it| it == name) => {
+            format!("{name} is not defined in YAML")
+        }
+        None => format!("there is no target `{name}`"),
+    };
+    let known = registry::BUILT_IN.iter().filter(fits).map(|it| it.name).join(", ");
+    Err(format!("{why}; these can share a cluster: {known}"))
+}
+
+fn refuse(role: usize, key: &str, message: impl Into<String>) -> Mistake {
+    Mistake::at(steps!["cluster", "target", "roles", role, key], message.into())
+}
+
+/// Decides whether a ready-made role serves the workloads. If so, `target` inherits how they use it.
+pub(super) fn assign_clients(
+    target: &mut Description,
+    bases: &[Option<BuiltIn>],
+) -> Result<(), Mistake> {
+    let roles = &target.roles;
+    // Without a client of the suite, the user's own roles cannot serve.
+    let is_rival = |it: &NodeRole| {
+        it.serves_clients() && (target.client.is_some() || it.clients == Some(true))
+    };
+    let ready_made = || roles.iter().enumerate().filter(|(_, it)| it.like.is_some());
+    let chosen = ready_made().find(|(_, it)| it.serves_clients());
+    let default =
+        ready_made().find(|(_, it)| it.kind() == NodeKind::Tested && it.clients.is_none());
+    let Some((index, role)) = chosen.or(default.filter(|_| !roles.iter().any(is_rival))) else {
+        return Ok(());
+    };
+    if let Some(rival) = roles.iter().find(|it| is_rival(it) && !std::ptr::eq(*it, role)) {
+        let message = format!(
+            "`{}` serves clients too, and a checker would take both for one database",
+            rival.name
+        );
+        return Err(refuse(index, "clients", message).help("set `clients: false` in one of them"));
+    }
+    if !target.promote.is_empty() {
+        let message =
+            "cannot serve clients, because the target's `promote` applies to those that do";
+        return Err(refuse(index, "like", message));
+    }
+    let Description { client, operations, replicas, isolated_reads, repair, .. } =
+        bases[index].map(|it| it.description()).unwrap_or_default();
+    let inherited = Description {
+        client,
+        operations,
+        replicas,
+        isolated_reads,
+        repair,
+        ..Description::default()
+    };
+    *target = target.over(inherited);
+    for (position, role) in target.roles.iter_mut().enumerate() {
+        role.clients = Some(position == index);
+    }
+    Ok(())
+}
+
+/// Returns the complete description of each role.
+pub(super) fn describe_roles(target: &Description, bases: &[Option<BuiltIn>]) -> Vec<Description> {
+    let describe = |(role, base): (&NodeRole, &Option<BuiltIn>)| match base {
+        Some(base) => {
+            role.over(&Description { private_tmp: target.private_tmp, ..base.description() })
+        }
+        None => role.over(target),
+    };
+    target.roles.iter().zip(bases).map(describe).collect()
+}
+
+/// Returns the name of a cluster with ready-made roles, such as `postgres + api`.
+pub(super) fn name(target: &Description) -> Option<String> {
+    let tested = target.roles.iter().filter(|it| it.kind() == NodeKind::Tested);
+    let names = || tested.map(|it| it.like.as_ref().unwrap_or(&it.name)).unique().join(" + ");
+    target.roles.iter().any(|it| it.like.is_some()).then(names)
+}
+
+impl Definition {
+    /// Returns the target that the role of `node` names in `like`.
+    pub(super) fn role_base(&self, node: &str) -> Option<BuiltIn> {
+        self.role_bases[self.role_index(node)?]
+    }
+
+    pub(super) fn ready_made_roles(&self) -> impl Iterator<Item = (&NodeRole, &Description)> {
+        self.description.roles.iter().zip(&self.by_role).filter(|(it, _)| it.like.is_some())
+    }
+
+    pub(super) fn has_ready_made_roles(&self) -> bool {
+        self.ready_made_roles().next().is_some()
+    }
+
+    /// Whether the client of a ready-made role with faults reports its leader.
+    pub(super) fn has_role_with_standing(&self) -> bool {
+        self.ready_made_roles().any(|(role, it)| {
+            role.kind() == NodeKind::Tested && it.client.as_ref().is_some_and(Speaks::has_standing)
+        })
+    }
+
+    /// Returns the coverage marks of the ready-made roles with faults, as `postgres-promoted`.
+    pub(super) fn marks_of_roles(&self) -> Vec<(String, Sign)> {
+        let mut marks = Vec::new();
+        for (role, description) in self.ready_made_roles() {
+            if let (Some(target), NodeKind::Tested) = (&role.like, role.kind()) {
+                let own = description.marks.iter();
+                marks.extend(own.map(|(name, sign)| (format!("{target}-{name}"), sign.clone())));
+            }
+        }
+        marks
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::targets::Target as _;
+    use crate::targets::templates::{Member, Variables};
+
+    fn target(yaml: &str) -> Definition {
+        Definition::new(&serde_yaml::from_str(yaml).unwrap(), None).unwrap()
+    }
+
+    /// Returns the variables of `node` among n1 to n5, and a node `cache` without faults.
+    fn variables(node: &str) -> Variables {
+        let member = |node, last| Member { node, ip: [10, 0, 0, last].into(), addresses: None };
+        Variables {
+            members: (1..=5).map(|it| member(format!("n{it}"), it)).collect(),
+            spares: Vec::new(),
+            support_nodes: vec![member("cache".to_owned(), 9)],
+            ..Variables::example(node, 1, None)
+        }
+    }
+
+    const SHOP: &str = "roles:
+        - { name: orders, nodes: [n1, n2], like: postgres }
+        - { name: user-db, nodes: [n3, n4], like: postgres }
+        - { name: cache, faults: false, like: redis }
+        - { name: api, nodes: [n5], start: [x] }";
+
+    #[test]
+    fn templates_see_and_number_only_the_nodes_of_their_own_target() {
+        let shop = target(SHOP);
+        let text =
+            "{{number}} of {{members|map(attribute='node')|join(' ')}}, {{roles.orders[1].ip}}";
+        for (node, expected) in
+            [("n4", "2 of n3 n4"), ("cache", "1 of cache"), ("n5", "1 of n5"), ("n1", "1 of n1 n2")]
+        {
+            let rendered = shop.templates(variables(node)).text("", text).unwrap();
+            assert_eq!(rendered, format!("{expected}, 10.0.0.2"));
+        }
+    }
+
+    #[test]
+    fn a_variable_of_two_roles_is_the_first_ones_and_each_has_it_after_its_name() {
+        let strings = target(SHOP).render_connection(&variables("n5")).unwrap();
+        assert_eq!(strings["DATABASE_URL"], strings["ORDERS_DATABASE_URL"]);
+        assert_eq!(
+            strings["USER_DB_DATABASE_URL"],
+            "postgresql://schism@10.0.0.3:5432,10.0.0.4:5432/postgres?target_session_attrs=read-write"
+        );
+        assert_eq!(strings["REDIS_URL"], "redis://10.0.0.9:6379");
+        assert!(!strings.contains_key("CACHE_REDIS_URL"));
+    }
+
+    #[test]
+    fn a_ready_made_role_serves_clients_only_if_no_other_role_can() {
+        let serving = |yaml: &str| {
+            let groups = target(yaml).groups(&[]).into_iter();
+            groups.filter(|it| it.serves_clients).map(|it| it.name).join(" ")
+        };
+        assert_eq!(serving(SHOP), "orders");
+        assert_eq!(serving(&format!("client: redis\n{SHOP}")), "api");
+        assert_eq!(serving(&SHOP.replace("user-db,", "user-db, clients: true,")), "user-db");
+    }
+
+    #[test]
+    fn every_ready_made_target_has_a_connection_string() {
+        for base in registry::BUILT_IN {
+            let alone = Definition::new(&Description::like(base.name), Some(base)).unwrap();
+            let strings = alone.render_connection(&alone.example_variables("n1")).unwrap();
+            assert!(strings.values().any(|it| it.contains("10.0.0.1")), "{}", base.name);
+        }
+    }
+}
