@@ -17,7 +17,7 @@ use rustix::net::{SocketType, connect_unspec, sockopt};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use serde::{Deserialize, Serialize};
 
-use super::{NodeProcess, proc_stat, signal_each};
+use super::{NodeProcess, proc_stat};
 
 /// How long the threads of a server may take to stop. One that waits for a disk stops only afterwards.
 const STOP_TIMEOUT: Duration = Duration::from_millis(500);
@@ -51,7 +51,7 @@ impl NodeProcess {
         // A paused process must stay paused.
         let is_running = |pid: &Pid| proc_stat::states(*pid).is_ok_and(|it| !it.contains('T'));
         let running: Vec<_> = processes.iter().copied().filter(is_running).collect();
-        signal_each(&running, Signal::SIGSTOP)?;
+        self.killer().signal_each(&running, Signal::SIGSTOP)?;
         tokio::time::sleep(stall).await;
         // On a busy machine a thread may still run, and would see a socket that is half aborted.
         let deadline = Instant::now() + STOP_TIMEOUT;
@@ -61,7 +61,7 @@ impl NodeProcess {
         }
         let mut evidence = ResetEvidence::default();
         let result = processes.into_iter().try_for_each(|pid| selected.reset(pid, &mut evidence));
-        signal_each(&running, Signal::SIGCONT).and(result).map(|()| evidence)
+        self.killer().signal_each(&running, Signal::SIGCONT).and(result).map(|()| evidence)
     }
 }
 

@@ -6,11 +6,12 @@ use std::sync::Weak;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::{signal_each, tree};
+use super::scope::Scope;
+use super::tree;
 
 /// Refers to the outer process of a container until that is reaped, after which its id may be reused.
 #[derive(Clone, Debug, Default)]
-pub struct Killer(pub(super) Weak<Pid>);
+pub struct Killer(pub(super) Weak<Scope>);
 
 impl Killer {
     pub(crate) fn is_reaped(&self) -> bool {
@@ -19,7 +20,7 @@ impl Killer {
 
     /// Whether the container is running or paused.
     pub(crate) fn is_running(&self) -> bool {
-        let outer = self.0.upgrade().map(|pid| *pid);
+        let outer = self.outer();
         outer.is_some_and(|pid| super::proc_stat::states(pid).is_ok_and(|it| it != "Z"))
     }
 
@@ -27,18 +28,27 @@ impl Killer {
     /// of them returns from a system call. Killing init alone has that effect only once init has run.
     pub fn kill_each(&self) -> io::Result<bool> {
         let mut killed = Vec::new();
-        while let Some(outer) = self.0.upgrade().map(|pid| *pid) {
+        while let Some(outer) = self.outer() {
             let mut found = match tree::in_container(outer) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => break,
                 found => found?,
             };
             found.retain(|process| !killed.contains(process));
-            if found.is_empty() || self.is_reaped() {
+            if found.is_empty() {
                 break;
             }
-            signal_each(&found, Signal::SIGKILL)?;
+            self.signal_each(&found, Signal::SIGKILL)?;
             killed.extend(found);
         }
         Ok(!killed.is_empty())
+    }
+
+    /// Sends `signal` to those of `receivers` that still belong to the node.
+    pub(super) fn signal_each(&self, receivers: &[Pid], signal: Signal) -> io::Result<()> {
+        self.0.upgrade().map_or(Ok(()), |scope| scope.signal_each(receivers, signal))
+    }
+
+    fn outer(&self) -> Option<Pid> {
+        self.0.upgrade().map(|scope| scope.top())
     }
 }

@@ -23,6 +23,7 @@ mod files;
 mod killer;
 pub mod output;
 pub(crate) mod proc_stat;
+mod scope;
 mod shutdown;
 pub mod spawner;
 mod stop_signal;
@@ -39,7 +40,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use nix::errno::Errno;
-use nix::sys::signal::{Signal, kill, killpg};
+use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use rustix::process::Rlimit;
 use serde::{Deserialize, Serialize};
@@ -50,6 +51,7 @@ use crate::isolation::{container, fork_setup};
 pub use connections::{Connections, ResetEvidence};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
 pub use killer::Killer;
+use scope::Scope;
 pub use shutdown::WrappedShutdown;
 use spawner::Spawner;
 pub use stop_signal::StopSignal;
@@ -67,7 +69,7 @@ pub struct NodeProcess {
     name: String,
     pid: Pid,
     /// Keeps each [`Killer`] valid until the process is reaped.
-    unreaped: Option<Arc<Pid>>,
+    unreaped: Option<Arc<Scope>>,
     child: Child,
     output: output::Output,
     is_contained: bool,
@@ -137,7 +139,7 @@ impl NodeProcess {
         Ok(NodeProcess {
             name,
             pid,
-            unreaped: Some(Arc::new(pid)),
+            unreaped: Some(Arc::new(Scope::of(pid).map_err(failed)?)),
             child,
             output,
             is_contained,
@@ -374,10 +376,10 @@ impl NodeProcess {
             _ => match tree::below(self.pid)?.get(1) {
                 Some(server) => vec![*server],
                 // The outer process passes this signal on when the server has started.
-                None => return signal_each(&[self.pid], Signal::SIGTERM),
+                None => return self.killer().signal_each(&[self.pid], Signal::SIGTERM),
             },
         };
-        signal_each(&receivers, signal)
+        self.killer().signal_each(&receivers, signal)
     }
 
     fn system(&self, doing: &'static str, source: io::Error) -> ProcessError {
@@ -388,12 +390,4 @@ impl NodeProcess {
         let seen = self.states().map_or_else(|_| "unknown".into(), |seen| seen.states);
         ProcessError::NoEffect { doing, name: self.name.clone(), seen }
     }
-}
-
-/// Sends `signal` to those of `receivers` that still exist.
-fn signal_each(receivers: &[Pid], signal: Signal) -> io::Result<()> {
-    receivers.iter().try_for_each(|&receiver| match kill(receiver, signal) {
-        Err(errno) if errno != Errno::ESRCH => Err(errno.into()),
-        _ => Ok(()),
-    })
 }

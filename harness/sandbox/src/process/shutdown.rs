@@ -10,13 +10,14 @@ use nix::unistd::Pid;
 use tokio::time::{Instant, timeout};
 
 use super::proc_stat::{self, directory_of, listens};
-use super::{ExitEvidence, NodeProcess, ProcessError, signal_each, tree};
+use super::{ExitEvidence, Killer, NodeProcess, ProcessError, tree};
 
 /// How long a shell has to pass the signal on. It runs no trap while it waits for a foreground command.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The shutdown of a server that is not the first process of its container.
 pub struct WrappedShutdown {
+    node: Killer,
     init: Pid,
     wrapper: Pid,
     server: Pid,
@@ -56,8 +57,9 @@ impl NodeProcess {
             let [init, wrapper, ..] = processes[..] else { return None };
             let server =
                 processes.into_iter().find(|it| listens(*it, port)).filter(|it| *it != wrapper)?;
-            signal_each(&[init], Signal::SIGSTOP).ok()?;
+            self.killer().signal_each(&[init], Signal::SIGSTOP).ok()?;
             Some(WrappedShutdown {
+                node: self.killer(),
                 init,
                 wrapper,
                 server,
@@ -79,13 +81,13 @@ impl WrappedShutdown {
         if has_ended(self.server) {
             self.exit = self.exit.or_else(|| proc_stat::zombie_status(self.server).map(Into::into));
             // This fails once init has ended.
-            let _ = signal_each(&[self.init], Signal::SIGCONT);
+            let _ = self.node.signal_each(&[self.init], Signal::SIGCONT);
             return;
         }
         let is_overdue = self.began.elapsed() > FORWARD_TIMEOUT && is_shell(self.wrapper);
         // A server that has closed its port is shutting down, and a second signal might abort that.
         if (is_overdue || has_ended(self.wrapper)) && listens(self.server, self.port) {
-            self.signal.take_if(|signal| signal_each(&[self.server], *signal).is_ok());
+            self.signal.take_if(|signal| self.node.signal_each(&[self.server], *signal).is_ok());
         }
     }
 }

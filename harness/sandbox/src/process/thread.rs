@@ -132,7 +132,7 @@ pub(crate) fn parse_hex(text: &str) -> Option<u64> {
     u64::from_str_radix(text.trim_start_matches("0x"), 16).ok()
 }
 
-fn read_field(file: &Path, key: &str) -> Option<String> {
+pub(super) fn read_field(file: &Path, key: &str) -> Option<String> {
     let bytes = fs::read(file).ok()?;
     let text = String::from_utf8_lossy(&bytes);
     text.lines().find_map(|it| it.strip_prefix(key))?.split_whitespace().next().map(str::to_owned)

@@ -2,6 +2,8 @@
 //!
 //! Processes in PID namespaces below ours have ids in each of these. Those in ours are in the line
 //! `NSpid`, which begins with the id that `/proc` shows.
+//!
+//! Any of them may have ended by the time that it is returned, so a node gets signals only through its `Scope`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,6 +19,16 @@ struct Entry {
     id: Pid,
     /// How many PID namespaces it is in.
     depth: usize,
+}
+
+impl Entry {
+    /// Parses a status for an observer that is in `depth` PID namespaces.
+    fn parse(status: &str, depth: usize) -> Option<Entry> {
+        let ids = ids(status);
+        // A process that is reaped while its status is written has a parent, but the id 0.
+        let id = ids.get(depth.checked_sub(1)?).filter(|id| **id > 0)?;
+        Some(Entry { parent: parent(status)?, id: Pid::from_raw(*id), depth: ids.len() })
+    }
 }
 
 /// Returns the processes below `top`, parents before their children.
@@ -44,10 +56,7 @@ fn search(top: Pid, includes_joined: bool) -> io::Result<Vec<Pid>> {
         let Some(shown) = entry.file_name().to_str().and_then(number) else { continue };
         // A process that has ended since the directory was read has no status.
         let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
-        let (Some(parent), Some(&id)) = (parent(&status), ids(&status).get(depth - 1)) else {
-            continue;
-        };
-        entries.insert(shown, Entry { parent, id: Pid::from_raw(id), depth: ids(&status).len() });
+        entries.extend(Entry::parse(&status, depth).map(|it| (shown, it)));
     }
     let top = directory_of(top)?;
     let mut known: Vec<i32> =
@@ -103,6 +112,13 @@ mod tests {
     use nix::unistd::getpid;
 
     use super::*;
+
+    #[test]
+    fn a_process_that_is_being_reaped_is_not_listed() {
+        let id = |status| Entry::parse(status, 1).map(|it| it.id.as_raw());
+        assert_eq!(id("PPid:\t7\nNSpid:\t9\t3\n"), Some(9));
+        assert_eq!(id("PPid:\t7\nNSpid:\t0\t0\n"), None);
+    }
 
     #[test]
     fn children_are_found_with_their_own() {
