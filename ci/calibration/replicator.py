@@ -2,21 +2,31 @@
 
 Clients and forwarded requests use one port, and the stream of the log another. Before a read, a
 replica asks the primary for the length of the log, and waits until it has received that much.
+With `--data`, the primary keeps its log on disk.
 """
 
 import argparse
 import contextlib
 import json
+import os
 import socket
 import socketserver
 import threading
 import time
+from pathlib import Path
 
-from server import PORT, UNAVAILABLE, Message, Server, error, forward
+from server import PORT, UNAVAILABLE, Message, Server, error, forward, fsync
 
-DEFECTS = ["does-not-resend", "trusts-heartbeats"]
+DEFECTS = ["does-not-resend", "trusts-heartbeats", "no-keepalive"]
 STREAM_PORT = 7001
 CATCH_UP_SECONDS = 1
+
+
+def enable_keepalive(connection: socket.socket) -> None:
+    """Probes an idle connection each second. Otherwise nothing shows that its peer has lost power."""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
 
 
 class Node:
@@ -25,10 +35,26 @@ class Node:
         self.log: list[Message] = []
         self.length = 0
         self.sent: dict[str, int] = {}
+        self.file: int | None = None
+
+    def recover(self, path: Path) -> None:
+        file = os.open(path, os.O_CREAT | os.O_APPEND | os.O_WRONLY)
+        fsync(path.parent)
+        # A power loss can leave a torn line, or zeros in its place.
+        lines = path.read_bytes().split(b"\0")[0].split(b"\n")[:-1]
+        for line in lines:
+            self.append(json.loads(line))
+        os.ftruncate(file, sum(len(line) + 1 for line in lines))
+        os.fsync(file)
+        self.file = file
 
     def append(self, entry: Message) -> None:
         with self.changed:
-            self.length = entry.setdefault("position", self.length + 1)
+            entry.setdefault("position", self.length + 1)
+            if self.file is not None:
+                os.write(self.file, json.dumps(entry).encode() + b"\n")
+                os.fsync(self.file)
+            self.length = entry["position"]
             self.log.append(entry)
             self.changed.notify_all()
 
@@ -73,6 +99,8 @@ class Node:
                 contextlib.suppress(OSError, ValueError),
                 socket.create_connection((self.primary, STREAM_PORT)) as connection,
             ):
+                if self.defect != "no-keepalive":
+                    enable_keepalive(connection)
                 connection.sendall(b"%d\n" % self.length)
                 for line in connection.makefile():
                     self.append(json.loads(line))
@@ -84,8 +112,11 @@ def main() -> None:
     parser.add_argument("ip")
     parser.add_argument("primary_ip")
     parser.add_argument("--defect", choices=DEFECTS)
+    parser.add_argument("--data", type=Path)
     options = parser.parse_args()
     node = Node(None if options.ip == options.primary_ip else options.primary_ip, options.defect)
+    if options.data and not node.primary:
+        node.recover(options.data / "log")
 
     class Requests(socketserver.StreamRequestHandler):
         def handle(self) -> None:

@@ -129,6 +129,17 @@ rows:
 
   # Disks
   - { fault: power-loss, defect: no-fsync, found-by: lost-writes, survives: kill }
+  # The replica waits for ever on its half-open stream, and refuses reads because it is behind.
+  - fault: power-loss
+    options: { nodes: [n1] }
+    defect: no-keepalive
+    found-by: recovery
+    survives: kill
+    launches: [replicator]
+    suite:
+      cluster: { target: { start: [python3, replicator.py, "{{ip}}", "{{members[0].ip}}", "--data={{data}}"] } }
+      must-recover: true
+      timeouts: { recovery: 10s }
   # Only the last rename can be lost, and a restart must leave time for a write.
   - fault: power-loss
     options: { every: 2s, lasting: 50ms }

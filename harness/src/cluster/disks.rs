@@ -8,7 +8,7 @@ use sandbox::disk::recording::Model;
 use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
 use sandbox::process::ExitEvidence;
 
-use crate::cluster::instance::{DataLocation, Request};
+use crate::cluster::instance::{DataLocation, ProcessOrder, Request};
 use crate::cluster::node::{Excuse, Node};
 use crate::plan::Plan;
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
@@ -135,11 +135,22 @@ impl Disk<'_> {
         self.node.runner.ask(Request::OrderDisk(Orders { seed, ..*orders }))
     }
 
+    /// Sets whether the node stops at its point, so that its power can be cut there. Returns whether it will.
+    pub(crate) fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
+        self.node.runner.ask(Request::StopAtPoint(stops))
+    }
+
     /// Withdraws the order to end at a point. Returns how the node ended, if it has reached the
     /// point.
-    pub(crate) async fn cancel_crash(&mut self, fault: u64) -> Result<Option<ExitEvidence>> {
+    pub(crate) async fn cancel_crash(
+        &mut self,
+        fault: u64,
+        cuts_power: bool,
+    ) -> Result<Option<ExitEvidence>> {
         self.set_faults(fault, &Orders::default())?;
-        self.node.end_at_point().await
+        self.node
+            .end_at_point(if cuts_power { ProcessOrder::PowerOff } else { ProcessOrder::Kill })
+            .await
     }
 
     /// Returns how many operations of a node's disk were affected by orders since the start of the
@@ -155,8 +166,13 @@ impl Disk<'_> {
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.
-    pub(crate) fn arm(&mut self, fault: u64, breakpoint: Breakpoint) -> Result<()> {
-        self.node.runner.ask(Request::Arm { fault, breakpoint })
+    pub(crate) fn arm(
+        &mut self,
+        fault: u64,
+        breakpoint: Breakpoint,
+        cuts_power: bool,
+    ) -> Result<()> {
+        self.node.runner.ask(Request::Arm { fault, breakpoint, cuts_power })
     }
 
     /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
@@ -166,7 +182,7 @@ impl Disk<'_> {
 
     /// Waits for the end of a node that hit a breakpoint. Returns `None` if something else ended it first.
     pub(crate) async fn exit_at_breakpoint(&mut self) -> Result<Option<ExitEvidence>> {
-        self.node.end_at_point().await
+        self.node.end_at_point(ProcessOrder::Kill).await
     }
 
     /// Corrupts a file of a killed node, and describes the change. Until its disk is erased, the node may then exit

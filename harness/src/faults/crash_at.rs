@@ -4,7 +4,8 @@
 //! A kill from outside comes at an arbitrary time and rarely hits such a point. Here the node's
 //! file layer has orders ([`Orders`]) to kill the process when it
 //! reaches the point, which under load happens at once. The node stays down until the fault ends.
-//! With `power-loss` it also loses what was not synced.
+//! With `power-loss` it also loses what was not synced. It then only stops at the point, and the next poll
+//! silences and kills it.
 //!
 //! Every write passes through the log. Tables, manifests and new logs are written when a memtable
 //! is full (64 MiB by default), which a run of a few minutes never reaches: their points need a
@@ -12,6 +13,7 @@
 
 use rand::seq::IndexedRandom;
 use sandbox::disk::Orders;
+use sandbox::process::ExitEvidence;
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
@@ -60,6 +62,10 @@ pub(super) struct CrashAt {
     what: Crash,
     /// Number of such ends that the node's disk had counted before.
     before: u64,
+    /// Whether the node stops at its point, and waits for its power to be cut.
+    stops: bool,
+    /// How it has ended there.
+    exit: Option<ExitEvidence>,
 }
 
 impl Fault for CrashAt {
@@ -118,7 +124,7 @@ impl Fault for CrashAt {
     }
 
     fn action(what: Crash) -> impl Executable {
-        CrashAt { what, before: 0 }
+        CrashAt { what, before: 0, stops: false, exit: None }
     }
 }
 
@@ -126,13 +132,22 @@ impl Fault for CrashAt {
 impl FaultAction for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.disk(&self.what.node)?.hits()?.crashes;
+        self.stops = cx.cluster.disk(&self.what.node)?.set_stop_at_point(self.what.power_loss)?;
         let orders = Orders { crash_at: Some(self.what.point), ..Orders::default() };
         cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders)
     }
 
+    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        let mut disk = cx.cluster.disk(&self.what.node)?;
+        if self.stops && self.exit.is_none() && disk.hits()?.crashes > self.before {
+            self.exit = disk.cancel_crash(cx.fault, true).await?;
+        }
+        Ok(())
+    }
+
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let Crash { node, power_loss, .. } = &self.what;
-        let exit = cx.cluster.disk(node)?.cancel_crash(cx.fault).await?;
+        let exit = cx.cluster.disk(node)?.cancel_crash(cx.fault, self.stops).await?.or(self.exit);
         let reached = cx.cluster.disk(node)?.hits()?.crashes.saturating_sub(self.before);
         cx.evidence.set_effective(exit.is_some() && reached > 0);
         cx.evidence.note("times it got there", reached);

@@ -14,7 +14,7 @@ use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::process::ExitEvidence;
 
-use super::power_loss::discard_unsynced;
+use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
 use crate::cluster::tasks::JoinSet;
 use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
@@ -245,6 +245,7 @@ impl CrashPoint {
 
     fn lose_power(&self, cx: &mut FaultContext<'_>) -> Result<String> {
         let Some(number) = self.act.state else { return discard_unsynced(cx, &self.act.node) };
+        discard_connections(cx, &self.act.node)?;
         let state = cx
             .cluster
             .disk(&self.act.node)?
@@ -309,7 +310,8 @@ impl CrashPoint {
 impl FaultAction for CrashPoint {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let must_restart = self.act.recovery && self.crash_now("first exit", &mut cx).await?;
-        cx.cluster.disk(&self.act.node)?.arm(cx.fault, self.act.before.clone())?;
+        let cuts_power = self.act.by == CrashKind::PowerLoss;
+        cx.cluster.disk(&self.act.node)?.arm(cx.fault, self.act.before.clone(), cuts_power)?;
         if must_restart {
             cx.cluster.restart(from_ref(&self.act.node)).await?;
         }

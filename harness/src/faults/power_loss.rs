@@ -1,4 +1,4 @@
-//! Simulates a power loss: kills nodes, and discards what they had not synced.
+//! Simulates a power loss: kills and silences nodes, and discards what they had not synced.
 //!
 //! A kill alone loses nothing that was written, because the page cache outlives the process. Only a
 //! power loss tests whether acknowledged writes are durable. A random part of what no fsync had
@@ -27,7 +27,7 @@ impl Fault for PowerLoss {
     const MANUAL: Manual = Manual {
         kind: "power-loss",
         what: "Nodes lose power: they are killed, and writes without an fsync are lost, some of \
-            them only in part.",
+            them only in part. Their connections vanish without a packet, and they answer nothing until they restart.",
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
     };
@@ -46,8 +46,17 @@ impl Fault for PowerLoss {
     }
 }
 
-/// Discards what the killed `node` had not synced, and describes that.
+/// Makes the killed `node` forget its connections, and keeps it silent until its next start.
+pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Result<()> {
+    if let Some(reason) = cx.cluster.node(node)?.discard_connections()? {
+        cx.evidence.note("connections", format!("may send again after the restart: {reason}"));
+    }
+    Ok(())
+}
+
+/// Discards the connections of the killed `node` and what it had not synced, and describes the latter.
 pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
+    discard_connections(cx, node)?;
     let (LossReport { total: Lost { bytes, files, names }, files: mut changed }, limits) =
         cx.cluster.disk(node)?.lose_power(cx.fault)?;
     for limit in limits {

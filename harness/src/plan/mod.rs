@@ -117,7 +117,7 @@ impl Plan {
         let clients = clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
         if is_external || faults.iter().any(|it| it.act.has(Tag::InterceptsDisk)) {
-            suite.cluster.disk_model = Some(suite.cluster.resolved_disk_model());
+            suite.cluster.resolve_power_loss();
         }
         Plan { seed, suite, clients, unplaced, faults, script: Vec::new(), copies: 1 }
     }

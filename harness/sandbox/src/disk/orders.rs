@@ -24,7 +24,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -42,6 +42,9 @@ use crate::disk::{Point, point::Step};
 const LOCK_DEADLINE: Duration = Duration::from_secs(10);
 /// Pause between two attempts to take the lock.
 const TRY_AGAIN: Duration = Duration::from_micros(100);
+
+/// While this file exists beside the orders, a node stops at its point instead of killing itself.
+const STOP_MARKER: &str = "stop-at-point";
 
 /// Which operations are to fail, and how often. By default none do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -85,6 +88,13 @@ impl Orders {
     /// *Panics* if a probability is not between 0 and 1.
     pub fn give(&self, directory: &Path) -> io::Result<()> {
         self.give_within(LOCK_DEADLINE, directory)
+    }
+
+    /// Sets whether the nodes on `directory` stop at their point (SIGSTOP), for the harness to kill them. A node that
+    /// killed itself would close its connections, which a power loss does not.
+    pub fn set_stop_at_point(directory: &Path, stops: bool) -> io::Result<()> {
+        open(directory, STOP_MARKER)?;
+        if stops { Ok(()) } else { fs::remove_file(directory.join(STOP_MARKER)) }
     }
 
     fn give_within(&self, patience: Duration, directory: &Path) -> io::Result<()> {
@@ -199,6 +209,7 @@ pub(super) enum Operation {
 pub(super) struct Faults {
     orders: File,
     hits: File,
+    stop_marker: PathBuf,
     told: Mutex<Told>,
     pub(super) power: Power,
 }
@@ -216,7 +227,13 @@ impl Faults {
         // A node that was killed while it wrote its counts has lost them. That is better than a
         // node that fails to start.
         let told = Told { hits: Hits::of(&hits).unwrap_or_default(), draws: 0 };
-        Ok(Faults { orders, hits, told: Mutex::new(told), power: Power::default() })
+        Ok(Faults {
+            orders,
+            hits,
+            stop_marker: directory.join(STOP_MARKER),
+            told: Mutex::new(told),
+            power: Power::default(),
+        })
     }
 
     /// Delays `operation` or lets it fail, if that is ordered. Without an order this costs one
@@ -243,12 +260,18 @@ impl Faults {
         if !self.is_last(step, path)? {
             return Ok(());
         }
+        let stops = self.stop_marker.exists();
         let ends = self.obey(|orders, told| {
             let ends = orders.end_at(step, path);
             told.hits.crashes += u64::from(ends);
             ends
         })?;
         if ends {
+            if stops {
+                // No other thread may be stopped while it holds the lock on the orders.
+                let _told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+                raise(Signal::SIGSTOP)?;
+            }
             raise(Signal::SIGKILL)?;
         }
         Ok(())

@@ -7,6 +7,7 @@ pub mod impairment;
 pub mod names;
 pub mod nftables;
 pub mod relays;
+pub mod silence;
 
 /// The 2450 directed pairs of 50 nodes are cut in a few milliseconds. Above 57 nodes the largest
 /// partition would not fit into one netlink message, and cuts would not be atomic.

@@ -5,11 +5,13 @@
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
 mod antithesis;
+mod power;
 mod request;
 mod setup;
 
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -19,6 +21,7 @@ use sandbox::disk::DataDirectory;
 use sandbox::footprint::Footprint;
 use sandbox::image::Rootfs;
 use sandbox::isolation::private_tmp;
+use sandbox::network::silence::Silence;
 use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -31,9 +34,6 @@ pub(super) use setup::{Controls, Setup};
 
 /// How long a node may take to shut down before it is killed, except in a `restart`.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
-/// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
-/// this, few power losses would hit an fsync on a fast disk.
-const STALL: Duration = Duration::from_millis(20);
 
 /// A node on this machine. Dropping it kills its process.
 pub(crate) struct Instance {
@@ -42,6 +42,8 @@ pub(crate) struct Instance {
     start: Start,
     /// Its network namespace. `None`: that of this process.
     network: Option<OwnedFd>,
+    /// `None`: a power loss closes its connections, as a kill does.
+    silence: Option<Arc<Silence>>,
     /// The files that it sees, if it runs in an image.
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
@@ -72,7 +74,7 @@ pub(super) enum ProcessOrder {
     Start,
     /// Sends SIGKILL. Answered by [`Ended`].
     Kill,
-    /// Sends SIGKILL, and lets no fsync in progress complete. Answered by [`Ended`].
+    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Answered by [`Ended`].
     PowerOff,
     /// Sends the stop signal, and SIGKILL if that does not end it in time. Answered by [`Ended`].
     Terminate,
@@ -99,6 +101,7 @@ impl Instance {
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             self.seed_new_disk()?;
+            self.power_on()?;
             self.footprint.watch_start();
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
             let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
@@ -143,17 +146,6 @@ impl Instance {
     /// Whether its stop signal is SIGKILL.
     pub(crate) fn stops_by_kill(&self) -> bool {
         self.stop_signal == Signal::SIGKILL
-    }
-
-    async fn power_off(&mut self) -> Result<ExitEvidence> {
-        let (Some(disk), Some(process)) = (self.data.mounted(), &mut self.process) else {
-            return Ok(self.process()?.kill().await?);
-        };
-        let outage = disk.stall();
-        tokio::time::sleep(STALL).await;
-        process.killer().kill_each().with_context(|| format!("failed to kill {}", self.name))?;
-        outage.cut();
-        Ok(process.kill().await?)
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.

@@ -58,7 +58,11 @@ pub(in crate::cluster) enum Request {
     /// Answered by the shapes of all file operations as lines, or `None` without a mounted disk.
     FileShapes,
     /// Arms a breakpoint on behalf of a fault.
-    Arm { fault: u64, breakpoint: Breakpoint },
+    Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
+    /// Sets whether the node stops at its crash point instead of killing itself. Answered by whether it will.
+    StopAtPoint(bool),
+    /// Silences a killed node until its next start. Answered by why its connections remain, or `None`.
+    DiscardConnections,
     /// Removes a breakpoint. Answered by its trace, or `None` if nothing was removed.
     Disarm { fault: u64, only_if_hit: bool },
     /// Makes everything on a mounted disk durable.
@@ -161,7 +165,12 @@ impl Instance {
             Request::Hits => json!(self.hits()?),
             Request::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
             Request::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
-            Request::Arm { fault, breakpoint } => json!(self.observer()?.arm(fault, breakpoint)?),
+            Request::Arm { fault, breakpoint, cuts_power } => {
+                let silence = self.silence.clone().filter(|_| cuts_power);
+                json!(self.observer()?.arm_with(fault, breakpoint, silence)?)
+            }
+            Request::StopAtPoint(stops) => json!(self.set_stop_at_point(stops)?),
+            Request::DiscardConnections => json!(self.discard_connections()?),
             Request::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
             }

@@ -1,8 +1,9 @@
 //! Prepares a node on its machine: directories, files, and the controls of its clock and disk.
 
 use std::collections::BTreeMap;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
@@ -11,6 +12,7 @@ use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloade
 use sandbox::disk::recording::{Recorder, RecorderOptions};
 use sandbox::disk::{DataDirectory, DiskModel};
 use sandbox::image::Rootfs;
+use sandbox::network::silence::Silence;
 use sandbox::process::Start;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +21,7 @@ use crate::plan::targets::StopSignal;
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent faults need them")]
 pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) name: String,
     /// The node's directory.
@@ -35,6 +38,8 @@ pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) records_disk: bool,
     /// As in the plan.
     pub(in crate::cluster) disk_model: Option<DiskModel>,
+    /// Whether a power loss silences it, if it has a network namespace of its own.
+    pub(in crate::cluster) is_silent_without_power: bool,
 }
 
 /// How orders for the clock and the disk reach a server.
@@ -72,6 +77,7 @@ impl Instance {
             has_disk_faults,
             records_disk,
             disk_model,
+            is_silent_without_power,
         } = setup;
         if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
@@ -88,11 +94,14 @@ impl Instance {
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let orders = has_disk_faults.then(|| home.join("disk-faults"));
+        let silenced = network.as_ref().filter(|_| has_disk_faults && is_silent_without_power);
+        let silence = silenced.map(|it| Silence::prepare(it.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
             name,
             home,
             start,
             network,
+            silence,
             rootfs,
             clock,
             orders,

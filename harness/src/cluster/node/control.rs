@@ -24,6 +24,11 @@ impl Node {
         result.context("failed to reset connections; that needs Linux 5.6, and in a container the capability SYS_PTRACE")
     }
 
+    /// Silences a killed node until its next start. Returns why its connections remain, if they do.
+    pub(crate) fn discard_connections(&mut self) -> Result<Option<String>> {
+        self.runner.ask(Request::DiscardConnections)
+    }
+
     /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
     /// serve clients yet: it could not start without files, and that would be no bug.
     pub(crate) async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {

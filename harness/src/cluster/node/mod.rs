@@ -185,13 +185,15 @@ impl Node {
     /// the point.
     ///
     /// *Requires* that the orders are withdrawn, so that the node cannot reach the point later. If
-    /// the node has reached it and still runs, it is about to kill itself, and killing it here only
-    /// saves the wait.
-    pub(super) async fn end_at_point(&mut self) -> Result<Option<ExitEvidence>> {
+    /// the node has reached it and still runs, it is stopped or about to kill itself, and `order` ends it.
+    pub(super) async fn end_at_point(
+        &mut self,
+        order: ProcessOrder,
+    ) -> Result<Option<ExitEvidence>> {
         if !self.is_started || self.hits()?.crashes <= self.hits_before.crashes {
             return Ok(None);
         }
-        let Ended { exit, .. } = self.end_process(ProcessOrder::Kill).await?;
+        let Ended { exit, .. } = self.end_process(order).await?;
         let is_there = self.excuse(exit)? == Some(Excuse::ReachedPoint);
         self.is_started = !is_there;
         Ok(is_there.then_some(exit))
@@ -299,6 +301,7 @@ mod tests {
         let instance = Setup {
             records_disk: false,
             disk_model: None,
+            is_silent_without_power: false,
             name: "n1".to_owned(),
             home: home.to_owned(),
             start,
@@ -337,10 +340,14 @@ mod tests {
     async fn a_node_that_got_to_its_point_is_on_its_way_to_its_end_even_if_it_still_runs() {
         let home = tempfile::tempdir().unwrap();
         let mut node = node(home.path(), "while :; do sleep 1; done").await;
-        assert_eq!(node.end_at_point().await.unwrap(), None, "the node has not reached the point");
+        assert_eq!(
+            node.end_at_point(ProcessOrder::Kill).await.unwrap(),
+            None,
+            "the node has not reached the point"
+        );
         assert_eq!(node.ended().unwrap(), None, "the node must still run");
         Hits { crashes: 1, ..Hits::default() }.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(node.end_at_point().await.unwrap(), Some(KILLED));
+        assert_eq!(node.end_at_point(ProcessOrder::Kill).await.unwrap(), Some(KILLED));
         assert!(!node.is_started, "the end must not be reported as a crash later");
     }
 

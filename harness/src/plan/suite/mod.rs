@@ -210,6 +210,10 @@ pub struct ClusterSpec {
     /// durable then. Default: `true`, but `false` in a plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<bool>,
+    /// Whether a node without power sends nothing. With `false` its connections are closed, as after a `kill`.
+    /// Default: `true`, but `false` in a plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub silent_power_loss: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint_bytes: Option<usize>,
@@ -253,6 +257,12 @@ impl ClusterSpec {
         self.disk_model
             .or((self.append_holes == Some(false)).then_some(DiskModel::V1))
             .unwrap_or_default()
+    }
+
+    /// States the defaults for power losses, because plans of earlier releases lack these keys and had others.
+    pub(crate) fn resolve_power_loss(&mut self) {
+        self.disk_model = Some(self.resolved_disk_model());
+        self.silent_power_loss.get_or_insert(true);
     }
 }
 

@@ -36,6 +36,8 @@ pub(crate) struct Service {
     pub(crate) by_kind: BTreeMap<OperationKind, Series>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
+    /// The processes whose operations in flight began before the last fault ended.
+    pub(crate) stranded: BTreeSet<Process>,
 }
 
 /// The operations of one kind.
@@ -106,6 +108,7 @@ impl Service {
             all: Series::default(),
             by_kind: BTreeMap::new(),
             in_flight: BTreeMap::new(),
+            stranded: BTreeSet::new(),
         }
     }
 
@@ -124,7 +127,7 @@ impl Service {
 
     fn restart_at(&mut self, healed: u64) {
         self.healed = healed;
-        self.in_flight.clear();
+        self.stranded.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
             series.cluster = Resumption::default();
             series.nodes.values_mut().for_each(|it| it.resumption = Resumption::default());
@@ -141,6 +144,7 @@ impl Service {
             self.in_flight.insert(event.process, kind.clone());
             kind
         } else {
+            self.stranded.remove(&event.process);
             let Some(kind) = self.in_flight.remove(&event.process) else { return };
             kind
         };

@@ -117,6 +117,7 @@ pub(crate) async fn run_timeline(
         work.supervisor.cluster.supervising(work.workers.await_script()).await??;
     }
     work.abandonment.record_gaps(plan, recorder)?;
+    work.await_stranded_clients().await?;
     let mut timer = RecoveryTimer::start(work.supervisor);
     let has_recovered = work.extend_recovery(&timer).await?;
     if has_recovered {

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::Reason;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{EXTRA_OPERATIONS_MAX, Work};
+use crate::plan::fault::{AnyFault as _, Tag};
 use crate::plan::targets::Capability;
 use crate::run::GLANCE;
 use crate::run::clients::workers::Workers;
@@ -41,6 +42,26 @@ pub(crate) struct Traffic<'a> {
 }
 
 impl Work<'_, '_> {
+    /// Waits while the cluster has not served again, and clients wait for replies that a power loss may have taken.
+    /// Only their own timeout ends that wait, so it must not count against `timeouts.recovery`.
+    pub(super) async fn await_stranded_clients(&mut self) -> Result<()> {
+        let run = self.run;
+        let may_strand = run.plan.suite.cluster.silent_power_loss == Some(true)
+            && run.plan.faults.iter().any(|it| it.act.has(Tag::InterceptsDisk));
+        if !(may_strand && run.plan.suite.expects_recovery() && self.may_extend()) {
+            return Ok(());
+        }
+        while run.clients.workloads.iter().any(|it| !run.service.of(&**it).stranded.is_empty())
+            && !self.workers.is_empty()
+            && !self.supervisor.nemesis.has_seen_crash()
+            && matches!(Recovery::of(self.supervisor, &self.workers), Recovery::Awaiting(_))
+        {
+            sleep(GLANCE).await;
+            self.poll().await?;
+        }
+        Ok(())
+    }
+
     /// Lets the clients work until the cluster has served them for the whole phase `recovery`.
     /// Returns false if it has not served them in time.
     pub(super) async fn extend_recovery(&mut self, timer: &RecoveryTimer) -> Result<bool> {

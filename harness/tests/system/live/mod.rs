@@ -5,6 +5,7 @@ mod calls;
 mod external;
 mod lifetime;
 mod mechanisms;
+mod power;
 mod several_targets;
 mod verdicts;
 

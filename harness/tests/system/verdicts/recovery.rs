@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::evidence::{run, suite, workspace};
+use crate::require;
 use crate::workspace::assert_has;
 
 /// Gives `suite` a second node, and a client on each.
@@ -30,6 +31,24 @@ fn writes_are_checked_after_an_outage_that_outlasts_the_recovery_phase() {
         suite["phases"]["recovery"] = json!("500ms");
         assert_eq!(run(&suite, code).contains("lost acknowledged write"), code == 1);
     }
+}
+
+/// The slow fsync keeps the only client waiting when the power is cut, and no packet tells it so.
+#[test]
+#[ignore = "slow tier"]
+fn a_client_on_a_half_open_connection_does_not_use_up_the_recovery_timeout() {
+    require::fuse();
+    let mut suite = suite("register", &[]);
+    let disk =
+        json!({"error": {"slow-syncs": "1s"}, "power-loss": true, "at": "0s", "lasting": "1s"});
+    suite["faults"] = json!([{"disk": disk}]);
+    suite["phases"] =
+        json!({"warm-up": "500ms", "faults": "1s", "recovery": "100ms", "quiesce": "5s"});
+    suite["timeouts"] = json!({"recovery": "4s"});
+    suite["must-recover"] = json!(true);
+    let here = workspace(&suite);
+    here.schism("run suite.yaml --seed 1", 0);
+    assert_has(&here.read("runs/outages/latest/plan.yaml"), "silent-power-loss: true");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use crate::files::list;
 
 const VARIABLE: &str = "SCHISM_KERNEL";
 /// In the order of loading. One that has no file is built in.
-const MODULES: [&str; 9] = [
+const MODULES: [&str; 10] = [
     "fuse",
     "overlay",
     "bridge",
@@ -25,6 +25,7 @@ const MODULES: [&str; 9] = [
     "ext4",
     "nf_tables",
     "nft_meta_bridge",
+    "tcp_diag",
 ];
 
 pub(crate) struct Kernel {

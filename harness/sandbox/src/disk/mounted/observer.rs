@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
 use super::call::{Call, Counter};
 use crate::disk::{Breakpoint, FilePattern};
+use crate::network::silence::Silence;
 use crate::process::Killer;
 
 /// Bounds the shapes of a server whose random file names are not recognized.
@@ -42,6 +43,8 @@ struct State {
 
 struct Armed {
     breakpoint: Breakpoint,
+    /// Begins just before the kill, if that is a power loss.
+    silence: Option<Arc<Silence>>,
     counter: Counter,
     /// The total weight of the matching operations.
     weight: u64,
@@ -93,7 +96,8 @@ impl State {
     /// Kills `server`, unless the fault or the server has ended while `call` was held.
     fn kill(&mut self, server: &Killer, fault: u64, call: &Call) {
         let Some(armed) = self.armed.get_mut(&fault).filter(|_| !self.is_killed) else { return };
-        let killed = server.kill_each().map_err(|error| error.to_string());
+        let silenced = armed.silence.as_deref().map_or(Ok(()), Silence::begin);
+        let killed = silenced.and_then(|()| server.kill_each()).map_err(|error| error.to_string());
         armed.trace.hit = killed.map(|any| any.then(|| call.to_string())).transpose();
         self.is_killed = armed.trace.hit.is_some();
         self.kills += u64::from(self.is_killed);
@@ -128,10 +132,21 @@ impl Observer {
 
     /// Arms a breakpoint, also for servers that start later.
     pub fn arm(&self, fault: u64, breakpoint: Breakpoint) -> io::Result<()> {
+        self.arm_with(fault, breakpoint, None)
+    }
+
+    /// Arms a breakpoint at which `silence` begins before the server is killed.
+    pub fn arm_with(
+        &self,
+        fault: u64,
+        breakpoint: Breakpoint,
+        silence: Option<Arc<Silence>>,
+    ) -> io::Result<()> {
         let counter = Counter::new(breakpoint.pattern.clone())?;
-        self.state()
-            .armed
-            .insert(fault, Armed { breakpoint, counter, weight: 0, trace: Trace::default() });
+        self.state().armed.insert(
+            fault,
+            Armed { breakpoint, silence, counter, weight: 0, trace: Trace::default() },
+        );
         Ok(())
     }
 

@@ -8,6 +8,7 @@ mod firewall;
 mod message;
 mod rule;
 mod set;
+mod silence;
 mod socket;
 
 use std::net::Ipv4Addr;
@@ -16,7 +17,8 @@ use std::time::Duration;
 pub(crate) use container::TrafficCounter;
 pub(super) use container::redirect_port;
 pub use firewall::Firewall;
-pub(super) use socket::Netfilter;
+pub(super) use silence::SilenceFilter;
+pub(super) use socket::{Netfilter, split_messages};
 
 /// The name of the only table that schism creates or changes.
 const TABLE: &str = "schism";

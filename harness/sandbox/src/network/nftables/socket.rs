@@ -38,7 +38,7 @@ impl Netfilter {
         let mut acknowledged = false;
         let mut refusal = None;
         while let Some(datagram) = self.receive()? {
-            for answer in messages(&datagram)? {
+            for answer in split_messages(&datagram)? {
                 let message = NetlinkBuffer::new(answer);
                 if message.sequence_number() < first || message.message_type() != NLMSG_ERROR {
                     continue;
@@ -73,7 +73,7 @@ impl Netfilter {
         let first = self.send(vec![message(family, 0, set.list().into(), NLM_F_DUMP)])?;
         let mut counts = Vec::new();
         while let Some(datagram) = self.receive()? {
-            for listed in messages(&datagram)? {
+            for listed in split_messages(&datagram)? {
                 let message = NetlinkBuffer::new(listed);
                 if message.sequence_number() < first {
                     continue;
@@ -115,7 +115,7 @@ impl Netfilter {
 }
 
 /// Splits a datagram into its messages, each of which is padded to four bytes.
-fn messages(mut rest: &[u8]) -> io::Result<Vec<&[u8]>> {
+pub(in crate::network) fn split_messages(mut rest: &[u8]) -> io::Result<Vec<&[u8]>> {
     let mut messages = Vec::new();
     while !rest.is_empty() {
         let length = NetlinkBuffer::new_checked(rest).map_err(invalid)?.length() as usize;

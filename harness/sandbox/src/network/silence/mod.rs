@@ -1,0 +1,61 @@
+//! Silences the network of a node that has no power.
+//!
+//! The kernel of a node outlives its processes. It would close their connections, deliver their unsent data and refuse
+//! new connections. So it may send nothing from just before the kill until the next start, and forgets its
+//! connections meanwhile:
+//!
+//! ```text
+//! begin ── SIGKILL ── discard_connections ── … ── end ── start
+//! ```
+//!
+//! Afterwards it answers a segment of an old connection with a reset, as a machine does after a reboot.
+
+mod sockets;
+
+use std::io;
+use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::fabric::within_network;
+use super::nftables::SilenceFilter;
+
+/// The switch for the network namespace of one node. It can be used from any thread.
+#[derive(Debug)]
+pub struct Silence {
+    network: OwnedFd,
+    filter: Mutex<SilenceFilter>,
+}
+
+impl Silence {
+    /// Prepares the switch, and changes nothing yet.
+    pub fn prepare(network: BorrowedFd<'_>) -> io::Result<Silence> {
+        let filter = within_network(network, SilenceFilter::open)??;
+        Ok(Silence { network: network.try_clone_to_owned()?, filter: Mutex::new(filter) })
+    }
+
+    /// Silences the node, unless it is silent already.
+    pub fn begin(&self) -> io::Result<()> {
+        self.filter().install()
+    }
+
+    /// Makes the kernel forget the node's TCP connections. *Requires* a silent node whose processes have ended.
+    ///
+    /// *Errors*: the kernel cannot do that, so some of them may send again after [`Silence::end`].
+    pub fn discard_connections(&self) -> io::Result<()> {
+        within_network(self.network.as_fd(), sockets::destroy_connections)?
+    }
+
+    /// Lets a silent node send again.
+    pub fn end(&self) -> io::Result<()> {
+        let mut filter = self.filter();
+        if filter.is_installed() {
+            // Sockets of an io_uring outlive their process for a moment. A failure was reported by the first call.
+            let _ = self.discard_connections();
+        }
+        filter.remove()
+    }
+
+    fn filter(&self) -> MutexGuard<'_, SilenceFilter> {
+        self.filter.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
