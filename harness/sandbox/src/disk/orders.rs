@@ -42,6 +42,8 @@ use crate::disk::{Point, point::Step};
 const LOCK_DEADLINE: Duration = Duration::from_secs(10);
 /// Pause between two attempts to take the lock.
 const TRY_AGAIN: Duration = Duration::from_micros(100);
+/// How often a delayed fsync checks that its orders still apply.
+const DELAY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// While this file exists beside the orders, a node stops at its point instead of killing itself.
 const STOP_MARKER: &str = "stop-at-point";
@@ -242,11 +244,23 @@ impl Faults {
         if !Orders::read(&self.orders)?.concern_operations() {
             return Ok(());
         }
-        let (longer, outcome) = self.obey(|orders, told| told.strike(orders, operation))?;
-        if !longer.is_zero() {
-            self.power.sleep(longer);
-        }
+        let (orders, (longer, outcome)) =
+            self.obey(|orders, told| (*orders, told.strike(orders, operation)))?;
+        self.delay(longer, &orders)?;
         Ok(outcome?)
+    }
+
+    /// Sleeps for `duration`, unless the power is cut or `orders` are withdrawn. Otherwise a healed fault would
+    /// still block the writes that wait behind this fsync.
+    fn delay(&self, duration: Duration, orders: &Orders) -> io::Result<()> {
+        let start = Instant::now();
+        while let Some(left) = duration.checked_sub(start.elapsed()).filter(|it| !it.is_zero()) {
+            let has_power = self.power.sleep(left.min(DELAY_POLL_INTERVAL));
+            if !has_power || Orders::read(&self.orders)? != *orders {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether the node is to end after `step` was done to the file at `path`.

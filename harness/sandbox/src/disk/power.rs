@@ -40,9 +40,10 @@ impl Power {
         Outage(self)
     }
 
-    /// Sleeps for `duration`, or until the power is cut.
-    pub(super) fn sleep(&self, duration: Duration) {
-        drop(self.changed.wait_timeout_while(self.state(), duration, |it| *it != State::Off));
+    /// Sleeps for `duration`, or until the power is cut. Returns whether it has not been cut.
+    pub(super) fn sleep(&self, duration: Duration) -> bool {
+        let woken = self.changed.wait_timeout_while(self.state(), duration, |it| *it != State::Off);
+        woken.unwrap_or_else(PoisonError::into_inner).1.timed_out()
     }
 
     /// Waits while the disk is stalled. *Errors*: `EIO` if the power is cut.
