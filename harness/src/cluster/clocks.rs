@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use sandbox::clock::skew::Skew;
 use sandbox::clock::{Reading, true_micros};
+use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-use super::instance::Request;
+use super::instance::{ClockRequest, ClockState, Request};
 use super::node::Node;
 use crate::cluster::tasks::{JoinHandle, spawn};
 
@@ -17,27 +18,79 @@ const READ_TIMEOUT: Duration = Duration::from_millis(250);
 
 pub(crate) struct Clock<'a>(pub(super) &'a mut Node);
 
+/// One of the skews whose errors a clock adds up.
+#[derive(Clone, Copy)]
+pub(crate) struct SkewSlot(usize);
+
 impl Clock<'_> {
-    /// Skews the clock, or corrects it with `None`.
-    pub(crate) fn skew(self, skew: Option<&Skew>) -> Result<()> {
-        self.0.runner.ask(Request::Skew(skew.cloned()))
+    /// Adds a skew to the clock. Returns `None` if it already has `SKEWS_MAX`.
+    pub(crate) fn add(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
+        let slot: Option<usize> = self.ask(ClockRequest::Add(skew.clone()))?;
+        Ok(slot.map(SkewSlot))
     }
 
-    /// Applies the skew to new Go and static processes. Returns why that failed.
-    pub(crate) fn patch(self) -> Result<Option<String>> {
-        self.0.runner.ask(Request::PatchClock)
+    /// Ends a skew. The others remain.
+    pub(crate) fn remove(mut self, slot: SkewSlot) -> Result<()> {
+        self.ask(ClockRequest::Remove(slot.0))
     }
 
-    /// Returns how often the server has read a skewed time, or `None` if it must be asked for its time.
-    pub(crate) fn skewed_reads(self) -> Result<Option<u64>> {
-        self.0.runner.ask(Request::TimesWrong)
+    /// Applies the skews to new Go and static processes. Returns why that failed.
+    pub(crate) fn patch(mut self) -> Result<Option<String>> {
+        self.ask(ClockRequest::Patch)
+    }
+
+    /// Returns how often the server has read a time that this skew changed, or `None` if it must be asked for its time.
+    pub(crate) fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
+        self.ask(ClockRequest::SkewedReads(slot.0))
+    }
+
+    /// Returns by how many microseconds the other active skews can have been ahead in the last `period`.
+    pub(crate) fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
+        let ClockState { slots, true_micros } = self.ask(ClockRequest::State)?;
+        let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
+        let others = slots.iter().enumerate().filter(|(index, _)| *index != slot.0);
+        let ahead =
+            others.map(|(_, it)| u64::try_from(*it.ahead_during(&period).end()).unwrap_or(0));
+        Ok(ahead.fold(0, u64::saturating_add))
     }
 
     /// Asks the server for its time, in a background task.
-    pub(crate) fn read(self) -> JoinHandle<Result<Reading>> {
-        let (machine, client) = (self.0.runner.machine(), self.0.client);
-        spawn(async move { machine.read_clock(client, READ_TIMEOUT).await })
+    pub(crate) fn read(mut self) -> Result<JoinHandle<Result<TimedReading>>> {
+        let start = Instant::now();
+        let before = self.ask(ClockRequest::State)?;
+        let machine = self.0.runner.machine();
+        let client = self.0.client;
+        Ok(spawn(async move {
+            let reading = machine.read_clock(client, READ_TIMEOUT).await?;
+            Ok(TimedReading { reading, before, took: start.elapsed() })
+        }))
     }
+
+    /// Returns the part of a reading that the other skews do not explain.
+    pub(crate) fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
+        let after: ClockState = self.ask(ClockRequest::State)?;
+        let start = timed.before.true_micros;
+        let period = start..=start + timed.took.as_micros() as u64 + 1;
+        let mut reading = timed.reading;
+        for other in (0..after.slots.len()).filter(|it| *it != slot.0) {
+            // The other fault may have begun or ended during the reading.
+            let [old, new] =
+                [&timed.before, &after].map(|it| it.slots[other].ahead_during(&period));
+            reading = reading.without(&(*old.start().min(new.start())..=*old.end().max(new.end())));
+        }
+        Ok(reading)
+    }
+
+    fn ask<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
+        self.0.runner.ask(Request::Clock(request))
+    }
+}
+
+/// The error of a server's clock, with the skews that it had when it was asked.
+pub(crate) struct TimedReading {
+    reading: Reading,
+    before: ClockState,
+    took: Duration,
 }
 
 /// Returns how far a server's clock is from that of this machine. The server must support the Redis command `TIME`.

@@ -5,14 +5,17 @@
 //! miss the effect: a drift is small at first, a strobe may show the right time at that moment, and
 //! the node may be killed or paused most of the time. Nothing else waits for these readings.
 //! For an external target, the harness counts how often it was shown a wrong time instead.
+//!
+//! The skews of overlapping faults add up. The evidence of each covers only its own part of the error.
 
 use std::time::{Duration, Instant};
 
 use rand::RngExt;
-use sandbox::clock::Reading;
+use sandbox::clock::SKEWS_MAX;
 use tokio::time::timeout;
 
 use super::prelude::*;
+use crate::cluster::clocks::{SkewSlot, TimedReading};
 use crate::cluster::tasks::JoinHandle;
 use crate::plan::skew::Skew;
 
@@ -40,10 +43,12 @@ affects!(WrongClock.node);
 /// A wrong clock.
 pub(super) struct Clock {
     wrong: WrongClock,
+    /// `None`: the skew was not applied.
+    slot: Option<SkewSlot>,
     /// A reading in progress.
-    reading: Option<JoinHandle<Result<Reading>>>,
-    /// How often the server had been shown a wrong time before. `None`: it is asked for its time.
-    before: Option<u64>,
+    reading: Option<JoinHandle<Result<TimedReading>>>,
+    /// Whether the harness counts the server's readings, instead of asking it for its time.
+    is_counted: bool,
     start: Instant,
 }
 
@@ -54,9 +59,11 @@ impl Fault for Clock {
     const MANUAL: Manual = Manual {
         kind: "clock",
         what: "Clock skew: a node's wall clock is offset, jumps, drifts or strobes. Monotonic \
-            time, the clocks of other nodes and the machine's clock are unaffected.",
-        evidence: "the time that the node reports, at the beginning and at the end; for an external \
-            target, how many skewed times its server read",
+            time, the clocks of other nodes and the machine's clock are unaffected. The skews of \
+            overlapping faults add up, at most 16 on a node. They overlap only through a scenario or \
+            `schism ctl`, because other entries choose a node whose clock is right.",
+        evidence: "the time that the node reports, at the beginning and at the end, without the \
+            skews of other faults; for an external target, how many times its server read this skew",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
     };
     const TAGS: &[Tag] = &[Tag::SkewsClock];
@@ -105,7 +112,7 @@ impl Fault for Clock {
     }
 
     fn action(wrong: WrongClock) -> impl Executable {
-        Clock { wrong, reading: None, before: None, start: Instant::now() }
+        Clock { wrong, slot: None, reading: None, is_counted: false, start: Instant::now() }
     }
 }
 
@@ -128,65 +135,90 @@ fn ms_ahead(skew: &Skew, time: Duration) -> u64 {
 
 impl Clock {
     /// Records the reading in progress, if it is finished within `limit`.
-    async fn note(&mut self, limit: Duration, evidence: &mut Evidence) {
-        let Some(reading) = &mut self.reading else { return };
-        let Ok(seen) = timeout(limit, reading).await else { return };
+    async fn note(
+        &mut self,
+        slot: SkewSlot,
+        limit: Duration,
+        cx: &mut FaultContext<'_>,
+    ) -> Result<()> {
+        let Some(reading) = &mut self.reading else { return Ok(()) };
+        let Ok(seen) = timeout(limit, reading).await else { return Ok(()) };
         self.reading = None;
         // The node may be killed or paused. A later reading will succeed.
-        let Ok(Ok(seen)) = seen else { return };
-        let is_first = evidence.notes().is_empty();
-        evidence.note(if is_first { "clock at first" } else { "clock at last" }, seen.to_string());
-        let was_wrong = evidence.shows_effect();
-        evidence.set_effective(was_wrong || seen.is_wrong());
+        let Ok(Ok(seen)) = seen else { return Ok(()) };
+        let seen = cx.cluster.clock(&self.wrong.node)?.attribute(&seen, slot)?;
+        let is_first = cx.evidence.notes().is_empty();
+        cx.evidence
+            .note(if is_first { "clock at first" } else { "clock at last" }, seen.to_string());
+        let was_wrong = cx.evidence.shows_effect();
+        cx.evidence.set_effective(was_wrong || seen.is_wrong());
+        Ok(())
+    }
+
+    /// Records how often an external server has read the skew.
+    fn note_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
+        let failure = cx.cluster.clock(&self.wrong.node)?.patch()?;
+        let Some(reads) = cx.cluster.clock(&self.wrong.node)?.skewed_reads(slot)? else {
+            return Ok(());
+        };
+        cx.evidence.set_effective(reads > 0);
+        cx.evidence.note("wrong times shown", reads);
+        if reads == 0 {
+            let why =
+                failure.map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
+            let why = why.as_deref().unwrap_or(NOT_SHOWN);
+            cx.evidence.note(checker::FaultWindow::REASON, why);
+            cx.evidence.note_unchecked(why);
+        }
+        Ok(())
     }
 }
 
 #[async_trait]
 impl FaultAction for Clock {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.clock(&self.wrong.node)?.skewed_reads()?;
-        cx.cluster.clock(&self.wrong.node)?.skew(Some(&self.wrong.skew))?;
-        if self.before.is_some() {
+        let WrongClock { node, skew } = &self.wrong;
+        self.slot = cx.cluster.clock(node)?.add(skew)?;
+        let Some(slot) = self.slot else {
+            let why = format!("{node} already had {SKEWS_MAX} clock faults, which is the limit");
+            cx.evidence.note(checker::FaultWindow::REASON, why);
             return Ok(());
+        };
+        self.is_counted = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
+        if !self.is_counted {
+            self.reading = Some(cx.cluster.clock(node)?.read()?);
         }
-        self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read());
         Ok(())
     }
 
-    async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.note(Duration::ZERO, cx.evidence).await;
-        if self.before.is_some() {
+    async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        let Some(slot) = self.slot else { return Ok(()) };
+        self.note(slot, Duration::ZERO, &mut cx).await?;
+        if self.is_counted {
             cx.cluster.clock(&self.wrong.node)?.patch()?;
-        }
-        if self.reading.is_none() && self.before.is_none() {
-            self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read());
+        } else if self.reading.is_none() {
+            self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read()?);
         }
         Ok(())
     }
 
-    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        self.note(LAST_READING_TIMEOUT, cx.evidence).await;
-        let failure = cx.cluster.clock(&self.wrong.node)?.patch()?;
-        let now = cx.cluster.clock(&self.wrong.node)?.skewed_reads()?;
-        if let (Some(before), Some(now)) = (self.before, now) {
-            cx.evidence.set_effective(now > before);
-            cx.evidence.note("wrong times shown", now.saturating_sub(before));
-            if now == before {
-                let why = failure
-                    .map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
-                let why = why.as_deref().unwrap_or(NOT_SHOWN);
-                cx.evidence.note(checker::FaultWindow::REASON, why);
-                cx.evidence.note_unchecked(why);
-            }
-        }
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
+        let Some(slot) = self.slot else { return Ok(Healed::Over) };
+        self.note(slot, LAST_READING_TIMEOUT, &mut cx).await?;
+        self.note_reads(slot, &mut cx)?;
         if cx.evidence.notes().is_empty() {
             cx.evidence.note("clock", "not read: the node never answered");
             cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
         }
-        cx.cluster.clock(&self.wrong.node)?.skew(None)?;
-        let ahead_ms = ms_ahead(&self.wrong.skew, self.start.elapsed());
+        let WrongClock { node, skew } = &self.wrong;
+        cx.cluster.clock(node)?.remove(slot)?;
+        let lasted = self.start.elapsed();
+        let ahead_ms = ms_ahead(skew, lasted);
         if ahead_ms > 0 {
-            cx.evidence.note(checker::FaultWindow::AHEAD_MS, ahead_ms);
+            // The checker needs a bound for the whole clock. The fault that ends first still sees all others.
+            let others_ms =
+                cx.cluster.clock(node)?.others_ahead_micros(slot, lasted)?.div_ceil(1_000);
+            cx.evidence.note(checker::FaultWindow::AHEAD_MS, ahead_ms.saturating_add(others_ms));
         }
         Ok(Healed::Over)
     }

@@ -6,7 +6,7 @@
 //! privilege is needed, and each node can have a different time.
 //!
 //! ```text
-//! Skew -since(now)-> ClockFunction -ClockController-> a file of 56 bytes -ClockReader-> `schism node --clock FILE`
+//! Skew -since(now)-> ClockFunction -ClockController-> a slot of a file -ClockReader-> `schism node --clock FILE`
 //!                                                         -shim.c------> any program that is linked dynamically
 //!                                             Reading <-TIME- any server that speaks RESP
 //! ```
@@ -16,7 +16,7 @@
 //! A suite asks for a [`Skew`]. When it comes into force, it becomes a [`ClockFunction`], a function from
 //! the true time to the shown time. The node reads the file whenever it reads its clock, so a
 //! change applies at once, and a restarted node has the same clock as before. As evidence, the
-//! harness asks the node for its time from outside, see [`Reading`].
+//! harness asks the node for its time from outside, see [`Reading`]. The errors of overlapping skews add up.
 //!
 //! [`Skew`]: crate::clock::skew::Skew
 //! [`ClockFunction`]: crate::clock::skew::ClockFunction
@@ -38,6 +38,7 @@ mod stub;
 mod vdso;
 
 pub use controller::ClockController;
+pub use format::{SKEWS_MAX, Slots};
 pub use linkage::find as find_program;
 pub use preload::{PRELOAD, preloaded_environment};
 pub use preload::{PreloadError, preload};

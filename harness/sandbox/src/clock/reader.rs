@@ -2,12 +2,11 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use super::format::BYTES;
+use super::format::{Slots, read_slots};
 use super::true_micros;
-use crate::clock::skew::ClockFunction;
+use crate::clock::skew::shown;
 
 /// How often the file is read again if it is being written. One retry is enough, unless the writer
 /// was suspended.
@@ -25,7 +24,7 @@ impl ClockReader {
     /// Opens the file at `path`. *Errors*: it is not the file of a clock.
     pub fn follow(path: &Path) -> io::Result<ClockReader> {
         let clock = ClockReader { file: File::open(path)? };
-        match clock.function() {
+        match clock.slots() {
             Some(_) => Ok(clock),
             None => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, "this is not a clock control file"))
@@ -37,15 +36,13 @@ impl ClockReader {
     pub fn micros(&self) -> u64 {
         // If the file cannot be read, the clock shows the true time. The fault then leaves no
         // evidence.
-        self.function().unwrap_or(ClockFunction::NONE).shown(true_micros())
+        self.slots().map_or_else(true_micros, |slots| shown(&slots, true_micros()))
     }
 
-    fn function(&self) -> Option<ClockFunction> {
-        let mut bytes = [0; BYTES];
+    fn slots(&self) -> Option<Slots> {
         for _ in 0..ATTEMPTS {
-            self.file.read_exact_at(&mut bytes, 0).ok()?;
-            if let Some(function) = ClockFunction::from_bytes(&bytes) {
-                return Some(function);
+            if let Some(slots) = read_slots(&self.file) {
+                return Some(slots);
             }
             std::thread::yield_now();
         }

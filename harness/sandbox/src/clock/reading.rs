@@ -7,6 +7,7 @@
 //! are those of NTP (RFC 5905, §8).
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -32,6 +33,17 @@ impl Reading {
         let offset = i128::from(told_micros) - middle;
         let limit = if offset < 0 { i64::MIN } else { i64::MAX };
         Reading { offset_micros: i64::try_from(offset).unwrap_or(limit), delay_micros }
+    }
+
+    /// Returns the part of this reading that an error within `micros` does not explain.
+    #[must_use]
+    pub fn without(self, micros: &RangeInclusive<i64>) -> Reading {
+        let middle = micros.start().midpoint(*micros.end());
+        let uncertainty = micros.start().abs_diff(*micros.end()).div_ceil(2);
+        Reading {
+            offset_micros: self.offset_micros.saturating_sub(middle),
+            delay_micros: self.delay_micros.saturating_add(uncertainty),
+        }
     }
 
     /// Returns whether this reading is consistent with a clock that is ahead by `micros`.

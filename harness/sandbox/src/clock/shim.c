@@ -3,18 +3,18 @@
  * The dynamic linker loads it before the system's library (LD_PRELOAD), so it receives the program's calls for
  * the time of day. If SCHISM_CLOCK is not set, the clock is right.
  *
- * Reading the clock takes a reading of the true clock, six words of mapped memory, and some arithmetic: no lock and no
- * allocation. So it is safe in signal handlers and from any number of threads. The file is mapped instead of kept
+ * Reading the clock takes a reading of the true clock, six mapped words for each skew, and some arithmetic: no lock and
+ * no allocation. So it is safe in signal handlers and from any number of threads. The file is mapped instead of kept
  * open, because daemons close descriptors that they did not open themselves.
  *
- * A seventh word counts the wrong times that were shown, which proves that the server has asked. Every child inherits
+ * A seventh word counts the times that this skew changed, which proves that the server has asked. Every child inherits
  * this library, so with SCHISM_CLOCK_PORT only processes with a socket on that port count.
  *
  * Launchers overwrite LD_PRELOAD or clear the environment, so the functions that start a program restore it.
  *
  * The kernel compares deadlines with the true time, so those of timed waits are shifted back by the clock's error.
  *
- * `format.rs` documents the words, and `bend.rs` has the same formula; a system test checks both
+ * `format.rs` documents the words, and `skew/function.rs` has the same formula; a system test checks both
  * implementations against one table.
  */
 #define _GNU_SOURCE
@@ -42,7 +42,8 @@
 /* An image may have musl or an older glibc. These lack dlvsym, or the symbols behind fstat and atoi. */
 #pragma weak dlvsym
 
-enum { WORDS = 6, ALL_WORDS = 7, LOOKS = 100000, DESCRIPTORS = 1024, SEARCH_EVERY_MICROS = 100000 };
+enum { WORDS = 6, SLOT_WORDS = 7, SLOTS = 16, ALL_WORDS = SLOTS * SLOT_WORDS };
+enum { LOOKS = 100000, DESCRIPTORS = 1024, SEARCH_EVERY_MICROS = 100000 };
 
 typedef int look(clockid_t, struct timespec *);
 
@@ -78,8 +79,11 @@ __attribute__((constructor)) static void make_ready(void) {
         __atomic_store_n(&file_words, words, __ATOMIC_RELEASE);
 }
 
-/* Returns the time shown at `now`, both in microseconds since 1970. */
-static uint64_t shown(const uint64_t *words, uint64_t now) {
+/* Returns by how many microseconds the skew in a slot is ahead at `now`. */
+static __int128 error_of(const uint64_t *words, uint64_t now) {
+    /* A free slot has no checksum. */
+    if (__atomic_load_n(&words[WORDS - 1], __ATOMIC_RELAXED) == 0)
+        return 0;
     for (int looks = 0; looks < LOOKS; looks++) {
         uint64_t word[WORDS], sum = 0;
         for (int i = 0; i < WORDS; i++)
@@ -90,14 +94,25 @@ static uint64_t shown(const uint64_t *words, uint64_t now) {
             continue; /* The file is being written. */
         uint64_t since = word[0], spell = word[3];
         if (now < since)
-            return now;
+            return 0;
         uint64_t elapsed = now - since;
         int is_other = spell != 0 && elapsed / spell % 2 == 1;
         __int128 gained = (__int128)elapsed * (int64_t)word[4] / 1000000;
-        __int128 then = (__int128)now + (int64_t)(is_other ? word[2] : word[1]) + gained;
-        return then < 0 ? 0 : then > UINT64_MAX ? UINT64_MAX : (uint64_t)then;
+        return (int64_t)(is_other ? word[2] : word[1]) + gained;
     }
-    return now;
+    return 0;
+}
+
+/* Returns the time shown at `now`, both in microseconds since 1970. `acting` gets a bit for each slot with an error. */
+static uint64_t shown(const uint64_t *words, uint64_t now, unsigned *acting) {
+    __int128 then = now;
+    *acting = 0;
+    for (int slot = 0; slot < SLOTS; slot++) {
+        __int128 error = error_of(words + slot * SLOT_WORDS, now);
+        *acting |= (unsigned)(error != 0) << slot;
+        then += error;
+    }
+    return then < 0 ? 0 : then > UINT64_MAX ? UINT64_MAX : (uint64_t)then;
 }
 
 static int read_true_clock(clockid_t clock, struct timespec *time) {
@@ -141,10 +156,13 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     uint64_t *words = __atomic_load_n(&file_words, __ATOMIC_ACQUIRE);
     if (failed || words == NULL || !is_wall_clock(clock))
         return failed;
-    uint64_t now = micros(time), then = shown(words, now);
+    unsigned acting;
+    uint64_t now = micros(time), then = shown(words, now, &acting);
     last_error = (int64_t)(then - now);
-    if (then != now && is_server(now))
-        __atomic_fetch_add(&words[WORDS], 1, __ATOMIC_RELAXED);
+    if (acting != 0 && is_server(now))
+        for (int slot = 0; slot < SLOTS; slot++)
+            if (acting >> slot & 1)
+                __atomic_fetch_add(&words[slot * SLOT_WORDS + WORDS], 1, __ATOMIC_RELAXED);
     time->tv_sec = (time_t)(then / 1000000);
     time->tv_nsec = (long)(then % 1000000 * 1000) + time->tv_nsec % 1000;
     return 0;
@@ -219,7 +237,8 @@ static const struct timespec *true_deadline(clockid_t clock, const struct timesp
     if (deadline->tv_sec <= 0 || deadline->tv_sec > INT64_MAX / 1000000 || (uint64_t)deadline->tv_nsec >= 1000000000)
         return deadline;
     read_true_clock(CLOCK_REALTIME, &now);
-    uint64_t then = shown(words, micros(&now));
+    unsigned acting;
+    uint64_t then = shown(words, micros(&now), &acting);
     if (clock == UNKNOWN_CLOCK) {
         /* The time since boot and the time since 1970 are decades apart. */
         read_true_clock(CLOCK_MONOTONIC, &uptime);

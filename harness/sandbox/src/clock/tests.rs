@@ -107,6 +107,43 @@ fn a_clock_follows_its_hand_and_keeps_its_file() {
 }
 
 #[test]
+fn skews_add_up_and_each_keeps_its_slot() {
+    let home = tempfile::tempdir().unwrap();
+    let controller = ClockController::create(&home.path().join("clock")).unwrap();
+    let clock = ClockReader::follow(controller.path()).unwrap();
+    let add = |yaml| controller.add(&skew(yaml)).unwrap();
+    assert_eq!(add("drift: { ppm: -1000000 }"), Some(0));
+    let stopped = clock.micros();
+    assert_eq!(add("offset: { by: 1ns }"), Some(1));
+    for slot in 2..SKEWS_MAX {
+        assert_eq!(add("offset: { by: 1s }"), Some(slot));
+    }
+    assert_eq!(add("offset: { by: 1h }"), None);
+    assert_eq!(clock.micros(), stopped + 14 * SECOND);
+    controller.remove(5).unwrap();
+    assert_eq!(add("offset: { by: -3s }"), Some(5));
+    assert_eq!(clock.micros(), stopped + 10 * SECOND);
+}
+
+#[test]
+fn the_bounds_of_an_error_cover_every_moment_of_a_period() {
+    for yaml in [
+        "offset: { by: -3us }",
+        "jump: { by: 7us, after: 4us }",
+        "drift: { ppm: -2000000 }",
+        "strobe: { by: 5us, back-to: -2us, every: 3us }",
+    ] {
+        let function = skew(yaml).since(NOW + 2);
+        for period in (NOW..NOW + 12).flat_map(|start| (start..NOW + 12).map(move |it| start..=it))
+        {
+            let errors = period.clone().map(|time| function.ahead(time));
+            let exact = errors.clone().min().unwrap()..=errors.max().unwrap();
+            assert_eq!(function.ahead_during(&period), exact, "{yaml}, {period:?}");
+        }
+    }
+}
+
+#[test]
 fn what_is_no_clocks_file_is_not_followed() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("clock");

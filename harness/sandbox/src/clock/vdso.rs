@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::iter::once;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -17,8 +18,9 @@ use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use super::format::{SKEWS_MAX, Slots};
 use super::linkage::is_static;
-use super::stub::{CODE, CODE_AT, COUNTER_AT, ENABLED_AT, ENTRIES};
+use super::stub::{CODE, CODE_AT, COUNT_BYTES, ENABLED_AT, ENTRIES, SLOT_BYTES, SLOTS_AT};
 use crate::clock::skew::ClockFunction;
 use crate::process::proc_stat::{directory_of, listens, states};
 
@@ -30,15 +32,36 @@ const SECTION_HEADER_BYTES: u64 = 64;
 pub struct VdsoClock {
     /// Only processes that listen here are counted, so that a helper's readings are no evidence.
     port: u16,
-    /// The skew that the next update applies.
+    /// The skew in the first slot, which the next update applies.
     pub function: ClockFunction,
+    other_slots: [ClockFunction; SKEWS_MAX - 1],
+    /// The count of each server process at its last update.
     times_wrong: BTreeMap<Pid, u64>,
+    /// For each slot, the skewed times that were counted once its skew had contributed to one.
+    skewed_reads: [u64; SKEWS_MAX],
 }
 
 impl VdsoClock {
     /// Returns an unskewed clock for the server on `port`.
     pub fn new(port: u16) -> VdsoClock {
-        VdsoClock { port, function: ClockFunction::NONE, times_wrong: BTreeMap::new() }
+        VdsoClock {
+            port,
+            function: ClockFunction::NONE,
+            other_slots: [ClockFunction::NONE; SKEWS_MAX - 1],
+            times_wrong: BTreeMap::new(),
+            skewed_reads: [0; SKEWS_MAX],
+        }
+    }
+
+    /// Sets the skews that the next update applies.
+    pub fn set(&mut self, slots: &Slots) {
+        let functions = once(&mut self.function).chain(&mut self.other_slots);
+        for ((function, new), reads) in functions.zip(slots).zip(&mut self.skewed_reads) {
+            if function != new {
+                *function = *new;
+                *reads = 0;
+            }
+        }
     }
 
     /// Returns how many skewed times the processes had read at the last update.
@@ -46,7 +69,18 @@ impl VdsoClock {
         self.times_wrong.values().sum()
     }
 
-    /// Gives a process of the node the current function, and patches it first if necessary.
+    /// Returns how many of them were read since the skew in `slot` first changed one.
+    pub fn skewed_reads(&self, slot: usize) -> u64 {
+        self.skewed_reads[slot]
+    }
+
+    /// Returns the skews with their slots.
+    fn skews(&self) -> Vec<(usize, ClockFunction)> {
+        let functions = once(self.function).chain(self.other_slots);
+        functions.enumerate().filter(|(_, it)| *it != ClockFunction::NONE).collect()
+    }
+
+    /// Gives a process of the node the current functions, and patches it first if necessary.
     pub fn update(&mut self, pid: Pid) -> Result<()> {
         let process = directory_of(pid)?;
         let is_server = || self.times_wrong.contains_key(&pid) || listens(pid, self.port);
@@ -70,33 +104,47 @@ impl VdsoClock {
         };
         let (base, counter) =
             (mapping(&process, "[vdso]")?.start, mapping(&process, "[stack]")?.end - 8);
-        let (entries, stub) = layout(base)?;
+        let skews = self.skews();
+        let (entries, stub) = layout(base, skews.last().map_or(0, |(slot, _)| slot + 1))?;
         let jump = |&(entry, code): &(u64, u64)| {
             let distance = (stub + CODE_AT + code).wrapping_sub(entry + JUMP_BYTES).to_le_bytes();
             [&[0xe9], &distance[..4]].concat()
         };
-        let is_skewed = self.function != ClockFunction::NONE;
-        if read(&memory, entries[0].0, JUMP_BYTES)? != jump(&entries[0]) {
-            if !is_skewed {
+        let is_new = read(&memory, entries[0].0, JUMP_BYTES)? != jump(&entries[0]);
+        if is_new {
+            if skews.is_empty() {
                 return Ok(());
             }
-            write(
-                &[&[0; COUNTER_AT as usize][..], &counter.to_le_bytes(), &[0; 8], CODE].concat(),
-                stub,
-            )?;
+            write(&[&counter.to_le_bytes()[..], &[0; 8], CODE].concat(), stub)?;
             let replaced: Vec<_> = entries.iter().map(|(at, _)| at + 1..at + JUMP_BYTES).collect();
             while_stopped(pid, &replaced, &|| {
                 entries.iter().try_for_each(|it| write(&jump(it), it.0))
             })?;
         }
-        let parameters = &self.function.to_bytes()[..COUNTER_AT as usize];
-        if is_skewed && read(&memory, stub, COUNTER_AT)? != parameters {
-            write(&[0], stub + ENABLED_AT)?;
-            write(parameters, stub)?;
+        let mut enabled = number(&memory, stub + ENABLED_AT, 2)? as u16;
+        for (slot, function) in &skews {
+            let at = stub + SLOTS_AT + *slot as u64 * SLOT_BYTES;
+            let parameters = &function.to_bytes()[..SLOT_BYTES as usize];
+            if enabled >> slot & 1 == 1 && read(&memory, at, SLOT_BYTES)? == parameters {
+                continue;
+            }
+            enabled &= !(1 << slot);
+            write(&enabled.to_le_bytes(), stub + ENABLED_AT)?;
+            // What an earlier skew in this slot did is no evidence for this one.
+            let acted = number(&memory, counter + COUNT_BYTES, 2)? as u16;
+            write(&(acted & !(1 << slot)).to_le_bytes(), counter + COUNT_BYTES)?;
+            write(parameters, at)?;
         }
-        write(&[u8::from(is_skewed)], stub + ENABLED_AT)?;
+        let enabled = skews.iter().fold(0_u16, |bits, (slot, _)| bits | 1 << slot);
+        write(&enabled.to_le_bytes(), stub + ENABLED_AT)?;
         if is_server() {
-            self.times_wrong.insert(pid, number(&memory, counter, 8)?);
+            let count = number(&memory, counter, COUNT_BYTES)?;
+            let acted = number(&memory, counter + COUNT_BYTES, 2)?;
+            // `exec` begins a new count.
+            let before = self.times_wrong.insert(pid, count).filter(|_| !is_new).unwrap_or(0);
+            for (slot, _) in skews.iter().filter(|(slot, _)| acted >> slot & 1 == 1) {
+                self.skewed_reads[*slot] += count.saturating_sub(before);
+            }
         }
         Ok(())
     }
@@ -150,15 +198,15 @@ fn bypasses_preload(program: &Path) -> Result<bool> {
 }
 
 /// Returns the address of each of [`ENTRIES`] with the offset of its replacement, and the address of the section
-/// headers, for a vDSO at `base`. It reads the harness's own copy.
-fn layout(base: u64) -> Result<(Vec<(u64, u64)>, u64)> {
+/// headers, for a vDSO at `base`. It reads the harness's own copy, which must have room for so many `slots`.
+fn layout(base: u64, slots: usize) -> Result<(Vec<(u64, u64)>, u64)> {
     const SHT_DYNSYM: u64 = 11;
     let (memory, vdso) =
         (File::open("/proc/self/mem")?, mapping(Path::new("/proc/self"), "[vdso]")?);
     let field = |at, bytes| number(&memory, vdso.start + at, bytes);
     let (headers, count) = (field(40, 8)?, field(60, 2)?);
     ensure!(
-        count * SECTION_HEADER_BYTES >= CODE_AT + CODE.len() as u64,
+        count * SECTION_HEADER_BYTES >= SLOTS_AT + slots as u64 * SLOT_BYTES,
         "the vDSO has no room for a patch"
     );
     for index in 0..count {

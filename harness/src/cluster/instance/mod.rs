@@ -5,6 +5,7 @@
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
 mod antithesis;
+mod clock;
 mod power;
 mod request;
 mod setup;
@@ -27,6 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
 
+pub(super) use clock::{ClockRequest, ClockState};
 pub(super) use request::Request;
 pub(crate) use sandbox::footprint::DataLocation;
 pub(super) use sandbox::home::{LOG, disk_of, write_file};

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
 
+use super::clock::ClockRequest;
 use super::setup::ensure_installed;
 use super::{Instance, own_program, unless_ended};
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
-use crate::plan::skew::{ClockFunction, Skew};
 
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,12 +43,8 @@ pub(in crate::cluster) enum Request {
     DenyFiles,
     /// Restores the limit of open files. Answered by whether the process still runs.
     AllowFiles,
-    /// Makes the clock wrong, or right again with `None`.
-    Skew(Option<Skew>),
-    /// Answered by how often a wrong time was shown, or `None` if the server skews its clock itself.
-    TimesWrong,
-    /// Applies the skew to new Go and static processes. Answered by why that failed, or `None`.
-    PatchClock,
+    /// Changes or inspects the wall clock.
+    Clock(ClockRequest),
     /// Orders which operations of the disk fail from now on.
     OrderDisk(Orders),
     /// Answered by the [`Hits`] of the disk since the start of the run.
@@ -142,9 +138,7 @@ impl Instance {
                 let process = self.process()?;
                 json!(!unless_ended(process.allow_files().map(|()| true), process)?.is_null())
             }
-            Request::Skew(skew) => json!(self.skew(skew.as_ref())?),
-            Request::PatchClock => json!(self.patch_clock()),
-            Request::TimesWrong => json!(self.times_wrong()?),
+            Request::Clock(request) => self.answer_for_clock(&request)?,
             Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
             Request::MarkReady => json!(self.footprint.mark_ready()),
             Request::SurveyFiles => json!(self.survey_files()),
@@ -197,39 +191,6 @@ impl Instance {
             }
             Request::Unmount => json!(self.data.unmount()?),
         })
-    }
-
-    fn skew(&mut self, skew: Option<&Skew>) -> Result<()> {
-        let name = &self.name;
-        let clock = self.clock.as_ref();
-        let clock = clock.with_context(|| format!("the clock of {name} cannot be changed"))?;
-        let result =
-            skew.map_or_else(|| clock.heal().map(|()| ClockFunction::NONE), |skew| clock.set(skew));
-        let function = result.with_context(|| format!("failed to change the clock of {name}"))?;
-        if let Some(vdso) = &mut self.vdso {
-            vdso.function = function;
-        }
-        // The fault repeats a patch that fails, and reports why.
-        self.patch_clock();
-        Ok(())
-    }
-
-    fn patch_clock(&mut self) -> Option<String> {
-        let (vdso, process) =
-            (self.vdso.as_mut()?, self.process.as_ref().filter(|it| it.exit().is_none())?);
-        let mut failure = None;
-        for pid in process.processes().ok()? {
-            failure = vdso.update(pid).err().or(failure);
-        }
-        failure.map(|error| format!("{error:#}"))
-    }
-
-    fn times_wrong(&self) -> Result<Option<u64>> {
-        let (Some(clock), Some(vdso)) = (&self.clock, &self.vdso) else { return Ok(None) };
-        let preloaded = clock
-            .times_wrong()
-            .with_context(|| format!("failed to read the clock of {}", self.name))?;
-        Ok(Some(preloaded + vdso.times_wrong()))
     }
 
     fn order_disk(&self, orders: &Orders) -> Result<()> {

@@ -8,11 +8,17 @@
 //! know them. It is implemented here, in `shim.c` and in `stub.rs`; a system test checks the first two
 //! against one table.
 //!
+//! A clock with several functions shows the true time plus the sum of their errors.
+//!
 //! *Invariants*: before `since` the clock is right; the shown time is never before 1970; nothing
 //! overflows.
 
+use std::ops::RangeInclusive;
+
+use serde::{Deserialize, Serialize};
+
 /// The parameters of a clock that is wrong from a given time on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClockFunction {
     /// The true time at which the error begins, in microseconds since 1970.
     pub since_micros: u64,
@@ -34,13 +40,25 @@ impl ClockFunction {
 
     /// Returns what the clock shows at `true_micros`, both in microseconds since 1970.
     pub fn shown(&self, true_micros: u64) -> u64 {
-        let Some(elapsed) = true_micros.checked_sub(self.since_micros) else { return true_micros };
+        shown(&[*self], true_micros)
+    }
+
+    fn error_micros(&self, true_micros: u64) -> i128 {
+        let Some(elapsed) = true_micros.checked_sub(self.since_micros) else { return 0 };
         let spell = elapsed.checked_div(self.spell_micros).unwrap_or(0);
         let by = if spell % 2 == 0 { self.by_micros } else { self.other_micros };
         // The product of two 64-bit numbers fits into 128 bits, with room for the sum.
-        let gained = i128::from(elapsed) * i128::from(self.ppm) / 1_000_000;
-        let shown = i128::from(true_micros) + i128::from(by) + gained;
-        u64::try_from(shown.max(0)).unwrap_or(u64::MAX)
+        i128::from(by) + i128::from(elapsed) * i128::from(self.ppm) / 1_000_000
+    }
+
+    /// Returns the bounds of [`ahead`](Self::ahead) during a period of true microseconds.
+    /// *Requires* a function that does not both drift and alternate, as that of a [`Skew`](super::Skew).
+    pub fn ahead_during(&self, period: &RangeInclusive<u64>) -> RangeInclusive<i64> {
+        let begin = self.since_micros.max(*period.start());
+        let times =
+            [*period.start(), begin, begin.saturating_add(self.spell_micros), *period.end()];
+        let errors = times.map(|time| self.ahead(time.min(*period.end())));
+        errors.into_iter().fold(i64::MAX, i64::min)..=errors.into_iter().fold(i64::MIN, i64::max)
     }
 
     /// Returns how far the clock is ahead at `true_micros`, in microseconds. Negative: behind.
@@ -49,4 +67,10 @@ impl ClockFunction {
         let limit = if ahead < 0 { i64::MIN } else { i64::MAX };
         i64::try_from(ahead).unwrap_or(limit)
     }
+}
+
+/// Returns what a clock with the errors of all `functions` shows at `true_micros`.
+pub(in crate::clock) fn shown(functions: &[ClockFunction], true_micros: u64) -> u64 {
+    let error: i128 = functions.iter().map(|it| it.error_micros(true_micros)).sum();
+    u64::try_from((i128::from(true_micros) + error).max(0)).unwrap_or(u64::MAX)
 }

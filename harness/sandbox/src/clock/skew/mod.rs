@@ -8,6 +8,7 @@ mod function;
 mod signed;
 
 pub use function::ClockFunction;
+pub(super) use function::shown;
 
 use std::fmt;
 use std::time::Duration;

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
+use sandbox::clock::SKEWS_MAX;
 use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
@@ -197,6 +198,13 @@ impl LiveScenario {
         cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
         for tag in [Tag::SkewsClock, Tag::InterceptsDisk].into_iter().filter(|it| act.has(*it)) {
             self.require_prepared(tag)?;
+        }
+        let skews = cx.nemesis.acts().filter(|it| it.has(Tag::SkewsClock));
+        if act.has(Tag::SkewsClock)
+            && skews.filter(|it| it.nodes() == act.nodes()).count() >= SKEWS_MAX
+        {
+            let node = act.nodes().join(" ");
+            bail!(Refused(format!("{node} already has {SKEWS_MAX} clock faults; heal one first")));
         }
         if let Some(change) = act.reconfiguration() {
             let next = cx.cluster.members().configuration()?.after(change);
