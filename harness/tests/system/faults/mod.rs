@@ -6,6 +6,7 @@ pub(crate) mod custom;
 pub(crate) mod disk;
 mod effects;
 mod external;
+mod pairs;
 mod rate;
 mod reconfigure;
 mod skew;
