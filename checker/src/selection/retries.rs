@@ -24,7 +24,7 @@ pub(super) fn suggest(ledger: &Ledger, anomaly: &mut Anomaly) {
             Some(format!("Unless the queue delivered it again, the enqueue may have been {CAUSE}."))
         }
         "counter above its adds" | "counter below its adds" | "impossible sum" | "lost update" => {
-            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger))
+            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger, &anomaly.name))
         }
         _ => None,
     };
@@ -69,7 +69,7 @@ impl<'h> Counter<'h> {
     }
 
     /// Names the add that most likely explains the wrong result, if it counts twice.
-    fn hint(&self, ledger: &Ledger) -> Option<String> {
+    fn hint(&self, ledger: &Ledger, anomaly: &str) -> Option<String> {
         // With adds in both directions, a lost add is the plainer reason for a low result.
         let sign = if self.adds.iter().any(|it| it.number > 0) { 1 } else { -1 };
         let mut excess = sign * self.wrong.number;
@@ -80,11 +80,14 @@ impl<'h> Counter<'h> {
             excess -= if is_due { amount } else { amount.max(0) };
             slack += if is_due { 0 } else { amount.abs() };
         }
-        if excess <= 0 {
+        // An impossible sum may lie between two possible ones.
+        if excess <= 0 && anomaly != "impossible sum" {
             return None;
         }
         let fitting = || {
-            self.adds.iter().filter(|it| (excess..=excess + slack).contains(&(sign * it.number)))
+            self.adds
+                .iter()
+                .filter(|it| (excess.max(1)..=excess + slack).contains(&(sign * it.number)))
         };
         let gains = self.lowest_gains(sign);
         // A retry takes longer than other requests, and every later read shows it.
@@ -95,7 +98,7 @@ impl<'h> Counter<'h> {
         };
         let suspect = fitting().filter(|it| it.entry.may_have_happened()).max_by_key(likelihood)?;
         let mut hint = format!(
-            "The result would be possible if one add was {CAUSE}. The likeliest is this: {}.",
+            "One add may have been {CAUSE}. The likeliest is this: {}.",
             phrase(&ledger.operation(suspect.index))
         );
         if fitting().any(|it| !it.entry.may_have_happened()) {

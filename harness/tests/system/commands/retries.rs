@@ -38,6 +38,8 @@ fn a_surplus_names_the_slow_add_that_no_earlier_read_rules_out() {
         assert_has(&text, "The likeliest is this: process 3 adds 2");
     }
     assert_has(&explain("-p counter", "add -3 ok -3 1; read nil ok -6 1"), "applied twice");
+    let gap = explain("-p counter", "add 2 ok 2 1; add 5 info 5 1; read nil ok 4 1");
+    assert_has(&gap, "The likeliest is this: process 0 adds 2");
     let failed = explain("-p counter", "add 3 ok 3 1; add 3 fail 3 9; read nil ok 6 1");
     assert_has(&failed, "process 0 adds 3 (1.000–2.000 ms). An add that took effect although");
 }
