@@ -8,7 +8,7 @@ from redis.retry import Retry
 
 
 def connect() -> Redis:
-    sentinels = [(node, 26379) for node in os.environ["SCHISM_NODE_NAMES"].split(",")]
+    sentinels = [address.split(":") for address in os.environ["REDIS_SENTINELS"].split(",")]
     retry = Retry(ConstantBackoff(0.2), retries=50)
     db: Redis = Sentinel(sentinels, socket_timeout=0.5).master_for("main", retry=retry)
     return db
