@@ -7,11 +7,10 @@
 //! | no container | memory, so that a secret stays out of the run directory |
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use sandbox::home::disk_of;
-use sandbox::image::{Content, Image, Mount, RunOptions};
+use sandbox::image::{Content, HealthCheck, HealthTimes, Image, Mount, RunOptions};
 
 use crate::project::{self, Volume};
 use crate::{Condition, Container, Kind, Project, Restart};
@@ -31,14 +30,14 @@ pub struct Service {
     pub post_start: Vec<Vec<String>>,
     /// The containers that it waits for.
     pub depends_on: Vec<(String, Condition)>,
-    /// The command of its health check, if it has one.
-    pub health_check: Option<Vec<String>>,
+    /// Its health check, if it has one.
+    pub health_check: Option<HealthCheck>,
     /// Whether another container waits until that passes.
     pub is_health_awaited: bool,
     /// Whether it gets faults, although nothing shows that it is meant to keep running.
     pub may_be_job: bool,
-    /// How long the health check may fail at first.
-    pub start_period: Duration,
+    /// The first TCP port that it publishes or exposes.
+    pub port: Option<u16>,
     /// Whether an exit that its restart policy answers is no violation.
     pub may_exit: bool,
     /// Its restart policy.
@@ -117,7 +116,7 @@ impl Project {
             may_be_job: container.kind.is_node()
                 && container.port.is_none()
                 && container.health_check()?.is_none(),
-            start_period: Duration::from_secs(container.start_seconds),
+            port: container.port,
             may_exit: container.may_exit,
             restart: container.restart,
         })
@@ -192,20 +191,25 @@ impl Project {
 }
 
 impl Container {
-    /// Returns the command of its health check, or else of its image's.
-    pub fn health_check(&self) -> Result<Option<Vec<String>>> {
-        let test = if self.healthcheck.is_empty() {
-            Image::open(&self.image)?.health_check()
-        } else {
-            self.healthcheck.clone()
+    /// Returns its health check, completed by that of its image.
+    pub fn health_check(&self) -> Result<Option<HealthCheck>> {
+        // Earlier releases polled from the start.
+        let polled = || HealthTimes {
+            interval_ns: 1,
+            start_interval_ns: 1,
+            start_period_ns: self.start_seconds.unwrap_or_default().saturating_mul(1_000_000_000),
+            ..HealthTimes::default()
         };
-        Ok(match test.split_first() {
-            Some((form, words)) if form == "CMD" => Some(words.to_vec()),
-            Some((form, words)) if form == "CMD-SHELL" => {
-                Some([&["/bin/sh".to_owned(), "-c".to_owned()], words].concat())
-            }
-            _ => None,
-        })
+        let times = self.health_times.unwrap_or_else(polled);
+        Ok(Image::open(&self.image)?.health_check(&self.healthcheck, times))
+    }
+
+    /// Whether it is known to have a health check. Its image may be absent.
+    pub(crate) fn has_health_check(&self) -> bool {
+        if self.healthcheck.is_empty() {
+            return matches!(self.health_check(), Ok(Some(_)));
+        }
+        HealthCheck::new(&self.healthcheck, HealthTimes::default()).is_some()
     }
 }
 

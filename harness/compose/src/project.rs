@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
+use sandbox::image::HealthTimes;
 use sandbox::network::NODES_MAX;
 use sandbox::network::fabric::{HARNESS_ADDRESS, Interface};
 use sandbox::process::StopSignal;
@@ -64,8 +65,11 @@ pub struct Container {
     pub(crate) depends_on: Vec<(String, Condition)>,
     /// As `healthcheck.test`. Empty: that of the image.
     pub(crate) healthcheck: Vec<String>,
-    /// How long the health check may fail at first.
-    pub(crate) start_seconds: u64,
+    /// The times that the file gives it. `None` in the plans of earlier releases.
+    pub(crate) health_times: Option<HealthTimes>,
+    /// In those plans, how long the health check may fail at first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) start_seconds: Option<u64>,
     pub(crate) restart: Restart,
     /// Whether an exit that its restart policy answers is no violation.
     pub may_exit: bool,

@@ -26,6 +26,8 @@ pub(crate) struct Probe {
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
     pub(super) is_stopping: Arc<AtomicBool>,
     pub(super) after_start: AfterStart,
+    /// How long the health check of its container may take, if it has one.
+    pub(super) health_timeout: Duration,
 }
 
 impl Probe {
@@ -54,6 +56,7 @@ impl Probe {
             journal: Journal::default(),
             is_stopping: Arc::default(),
             after_start: AfterStart::default(),
+            health_timeout: Duration::ZERO,
         }
     }
 
@@ -132,7 +135,8 @@ impl Probe {
     /// Keeps a target that ignores `timeout` from blocking the run. A call may consist of a command
     /// and a few requests.
     async fn bounded<T>(&self, timeout: Duration, call: BoxFuture<'_, Result<T>>) -> Result<T> {
-        let limit = self.node.timeouts.command() + timeout.max(self.request_timeout()) * 4;
+        let command_timeout = self.node.timeouts.command().max(self.health_timeout);
+        let limit = command_timeout + timeout.max(self.request_timeout()) * 4;
         let result = tokio::time::timeout(limit, call).await;
         result.with_context(|| format!("no answer within {limit:?} (`timeouts.command`)"))?
     }

@@ -71,7 +71,10 @@ impl Cluster {
         }
         cluster.publish_host_names(&launches)?;
         let members = plan.suite.member_names();
-        for (probe, launch) in launches {
+        for (mut probe, launch) in launches {
+            if let Some(check) = launch.container.as_ref().and_then(|it| it.health_check.as_ref()) {
+                probe.health_timeout = check.timeout();
+            }
             let name = probe.node.name.clone();
             let mut node = cluster.prepare(probe, launch, directory.node(&name)).await?;
             if node.receives_faults() && !members.contains(&name) {
@@ -283,6 +286,7 @@ impl Cluster {
             journal: Journal::default(),
             is_stopping: Arc::default(),
             after_start: AfterStart::default(),
+            health_timeout: std::time::Duration::ZERO,
         })
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
-use sandbox::image::Content;
+use sandbox::image::{Content, HealthCheck};
 use sandbox::isolation::exec::is_listening;
 use workloads::{BoxFuture, Driver, Speaks, Standing};
 
@@ -111,7 +111,7 @@ fn refuse_launch_keys(own: &Description) -> Result<(), Mistake> {
 }
 
 /// Adds the life cycle and the container of `service` to a launch.
-fn with_service(launch: Launch, service: Service, node: &NodeContext) -> Launch {
+fn with_service(launch: Launch, service: Service) -> Launch {
     let restart = match service.restart {
         Restart { attempts: 0, .. } => RestartPolicy::Never,
         Restart { always: true, .. } => RestartPolicy::Always,
@@ -123,15 +123,14 @@ fn with_service(launch: Launch, service: Service, node: &NodeContext) -> Launch 
         Condition::Completed => (name, StartCondition::Completed),
     });
     let may_flap = restart != RestartPolicy::Never && service.health_check.is_none();
-    let health_check = service.health_check.filter(|_| service.is_health_awaited);
+    let start_timeout = service.health_check.as_ref().map(HealthCheck::start_timeout);
     Launch {
         command: service.options.command.clone(),
-        startup: launch.startup.max(service.start_period),
+        startup: launch.startup.max(start_timeout.unwrap_or_default()),
         depends_on: Some(depends_on.collect()),
         restart,
         restarts_max: service.restart.attempts,
         may_exit: MayExit::Any(service.may_exit),
-        health_check: health_check.map(|it| node.in_image(&it)),
         min_uptime: if may_flap { STABLE_UPTIME } else { Duration::ZERO },
         may_be_job: service.may_be_job,
         is_workload: service.kind == Kind::Workload,
@@ -140,6 +139,9 @@ fn with_service(launch: Launch, service: Service, node: &NodeContext) -> Launch 
             hosts: service.hosts,
             options: service.options,
             post_start: service.post_start,
+            health_check: service.health_check,
+            is_health_awaited: service.is_health_awaited,
+            port: service.port,
         }),
         ..launch
     }
@@ -164,7 +166,7 @@ impl Target for ComposeTarget {
             // The files `leader` and `wiped` there tell an entrypoint how to rejoin.
             environment.insert("SCHISM_HOME".to_owned(), node.home.display().to_string());
         }
-        let launch = with_service(self.definition.launch(plan, node)?, service, node);
+        let launch = with_service(self.definition.launch(plan, node)?, service);
         Ok(Launch {
             host_names: container.host_names(),
             environment,
@@ -220,9 +222,7 @@ impl Target for ComposeTarget {
             let Some(check) = self.project.container(&node.name).health_check()? else {
                 return self.check_listening(&node.name, is_listening);
             };
-            node.run(&node.in_image(&check), node.timeouts.command())
-                .await
-                .context("its health check fails")
+            node.check_health(&check).await
         })
     }
 

@@ -14,6 +14,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, bail, ensure};
 use jiff::SignedDuration;
+use sandbox::image::HealthTimes;
 use sandbox::network::NODES_MAX;
 use sandbox::process::StopSignal;
 use serde_json::Value;
@@ -121,8 +122,6 @@ impl Importer<'_> {
                 environment.insert(name.clone(), value.to_owned());
             }
         }
-        let attempts =
-            seconds(&health["interval"])?.unwrap_or(30) * health["retries"].as_u64().unwrap_or(3);
         Ok(Container {
             kind: self.kind(service),
             image: keys["image"].as_str().map_or(format!("{project}-{service}"), str::to_owned),
@@ -151,7 +150,8 @@ impl Importer<'_> {
             } else {
                 words(&health["test"])
             },
-            start_seconds: seconds(&health["start_period"])?.unwrap_or(0) + attempts,
+            health_times: Some(health_times(health).context("`healthcheck`")?),
+            start_seconds: None,
             restart: restart(keys)?,
             may_exit: self.options.may_exit.contains(service),
             stop_signal: keys["stop_signal"]
@@ -160,7 +160,8 @@ impl Importer<'_> {
                 .transpose()
                 .map_err(anyhow::Error::msg)
                 .context("`stop_signal`")?,
-            stop_seconds: seconds(&keys["stop_grace_period"])?,
+            stop_seconds: duration(&keys["stop_grace_period"])?
+                .map(|it| it.as_secs_f64().ceil() as u64),
             service: service.clone(),
             hostname,
             name,
@@ -246,10 +247,23 @@ fn restart(keys: &Value) -> Result<Restart> {
     })
 }
 
-/// Parses a duration such as `1m30s`, and rounds it up.
-fn seconds(value: &Value) -> Result<Option<u64>> {
-    let duration = value.as_str().map(str::parse::<SignedDuration>).transpose()?;
-    Ok(duration.map(|it| it.as_secs_f64().ceil() as u64))
+fn health_times(health: &Value) -> Result<HealthTimes> {
+    let nanoseconds = |key: &str| -> Result<u64> {
+        let time = duration(&health[key]).with_context(|| format!("`{key}`"))?.unwrap_or_default();
+        u64::try_from(time.as_nanos()).ok().with_context(|| format!("`{key}` is out of range"))
+    };
+    Ok(HealthTimes {
+        interval_ns: nanoseconds("interval")?,
+        timeout_ns: nanoseconds("timeout")?,
+        start_period_ns: nanoseconds("start_period")?,
+        start_interval_ns: nanoseconds("start_interval")?,
+        retries: health["retries"].as_u64().unwrap_or_default(),
+    })
+}
+
+/// Parses a duration such as `1m30s`.
+fn duration(value: &Value) -> Result<Option<SignedDuration>> {
+    Ok(value.as_str().map(str::parse).transpose()?)
 }
 
 fn text(value: &Value) -> &str {

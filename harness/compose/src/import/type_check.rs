@@ -41,7 +41,8 @@ const TYPES: &[Type] = &[
         matches: Value::is_string,
         service_keys: "cap_add.* command.* configs.*.source configs.*.target container_name depends_on.*.condition \
             deploy.restart_policy.condition domainname entrypoint.* environment.* expose.* extra_hosts.* \
-            healthcheck.interval healthcheck.start_period healthcheck.test.* hostname image labels.* links.* \
+            healthcheck.interval healthcheck.start_interval healthcheck.start_period healthcheck.test.* \
+            healthcheck.timeout hostname image labels.* links.* \
             networks.*.aliases.* networks.*.ipv4_address ports.*.protocol post_start.*.command.* restart \
             secrets.*.source secrets.*.target stop_grace_period stop_signal tmpfs.* user volumes.*.source \
             volumes.*.target volumes.*.volume.subpath working_dir",

@@ -7,6 +7,7 @@
 //! The digest is that of the image's configuration, which lists the digests of its layers. These are verified, and a
 //! directory gets its name only when it is complete. Symbolic links in the cache map archives and Docker ids to digests.
 
+mod health_check;
 mod layer;
 mod manifest;
 mod mounts;
@@ -31,6 +32,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context, Result, ensure};
 
 use crate::isolation::users::id_maps;
+pub use health_check::{HealthCheck, HealthTimes};
 use manifest::{Config, Manifest};
 pub use mounts::{Content, Mount};
 pub use rootfs::{Overlay, Rootfs};
@@ -155,10 +157,12 @@ impl Image {
         [entrypoint.unwrap_or_default(), default.as_deref().unwrap_or(arguments)].concat()
     }
 
-    /// Returns the test of its `HEALTHCHECK`, such as `["CMD-SHELL", "pg_isready"]`.
-    pub fn health_check(&self) -> Vec<String> {
-        let test = self.config.process.as_ref().and_then(|it| it.healthcheck["Test"].as_array());
-        test.into_iter().flatten().filter_map(|it| it.as_str().map(str::to_owned)).collect()
+    /// Returns the health check of a container. Its `HEALTHCHECK` provides an empty `test`, and each unset time.
+    pub fn health_check(&self, test: &[String], times: HealthTimes) -> Option<HealthCheck> {
+        let own = self.config.process.as_ref().map(|it| it.healthcheck.clone()).unwrap_or_default();
+        let own_test: Vec<String> = serde_json::from_value(own["Test"].clone()).unwrap_or_default();
+        let times = times.over(serde_json::from_value(own).unwrap_or_default());
+        HealthCheck::new(if test.is_empty() { &own_test } else { test }, times)
     }
 
     /// Whether it declares a `VOLUME`.

@@ -197,3 +197,17 @@ fn owners_are_not_restored_through_a_link() {
     let _ = owners::Owners::read(root.parent().unwrap()).unwrap().restore(&root);
     assert_eq!(outside.metadata().unwrap().mode() & 0o4000, 0);
 }
+
+#[test]
+fn a_health_check_inherits_the_start_period_of_its_image() {
+    let own = json!({ "Test": ["CMD", "probe"], "StartPeriod": 600_000_000_000_u64 });
+    let source = layout(&[&["file"]], |it| it["config"] = json!({ "Healthcheck": own }));
+    let cache = tempdir().unwrap();
+    let image = Image::open_in(cache.path(), source.path().to_str().unwrap()).unwrap();
+    for (test, program) in [(&[][..], "probe"), (&["CMD".to_owned(), "other".to_owned()], "other")]
+    {
+        let check = image.health_check(test, HealthTimes::default()).unwrap();
+        assert_eq!(check.command, [program]);
+        assert_eq!(check.start_timeout().as_secs(), 600 + 3 * 30 + 30);
+    }
+}

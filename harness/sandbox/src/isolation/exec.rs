@@ -5,6 +5,7 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
+use std::net::{IpAddr, SocketAddr};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
@@ -57,15 +58,38 @@ pub fn process_directory(home: &Path) -> Result<PathBuf> {
 
 /// Whether the container of the node at `home` listens on any TCP port. Fails unless it is running.
 pub fn is_listening(home: &Path) -> Result<bool> {
-    const LISTEN: &str = "0A";
-    /// 127.0.0.11, where the harness listens.
-    const DNS_ADDRESS: &str = " 0B00007F:";
+    Ok(listeners(home)?.iter().any(|it| it.ip() != crate::network::dns::ADDRESS))
+}
+
+/// Whether other containers can connect to it: on `port`, or else on any. Fails unless it is running.
+pub fn is_reachable(home: &Path, port: Option<u16>) -> Result<bool> {
+    let mut public = listeners(home)?.into_iter().filter(|it| !it.ip().is_loopback());
+    Ok(public.any(|it| port.is_none_or(|port| port == it.port())))
+}
+
+fn listeners(home: &Path) -> Result<Vec<SocketAddr>> {
     let directory = process_directory(home)?;
     let tables = ["net/tcp", "net/tcp6"]
         .map(|it| fs::read_to_string(directory.join(it)).unwrap_or_default());
-    let is_server =
-        |line: &str| line.split_whitespace().nth(3) == Some(LISTEN) && !line.contains(DNS_ADDRESS);
-    Ok(tables.concat().lines().any(is_server))
+    Ok(tables.concat().lines().filter_map(parse_listener).collect())
+}
+
+/// Parses a line of `/proc/net/tcp` or `tcp6`, where an address consists of 32-bit words in the machine's byte order.
+fn parse_listener(line: &str) -> Option<SocketAddr> {
+    const LISTEN: &str = "0A";
+    let [_, local, _, LISTEN, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let (words, port) = local.split_once(':')?;
+    let mut bytes = Vec::new();
+    for start in (0..words.len()).step_by(8) {
+        bytes.extend(u32::from_str_radix(words.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
+    }
+    let ip = match <[u8; 4]>::try_from(&bytes[..]) {
+        Ok(octets) => IpAddr::from(octets),
+        Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_canonical(),
+    };
+    Some(SocketAddr::new(ip, u16::from_str_radix(port, 16).ok()?))
 }
 
 /// Applies a leading `--user=USER[:GROUP]` to `image`, and returns the other words.

@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use sandbox::isolation::exec::process_directory;
+use sandbox::isolation::exec::{is_reachable, process_directory};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::instance::LOG;
 use crate::cluster::machine::Machine;
 use crate::cluster::node::Node;
 use crate::cluster::{Cluster, GREETING_TIMEOUT};
-use crate::plan::targets::{Dependencies, NodeKind, StartCondition, resolve_dependencies};
+use crate::plan::targets::{
+    ContainerOptions, Dependencies, NodeKind, StartCondition, resolve_dependencies,
+};
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -186,7 +188,7 @@ impl<'c> Launcher<'c> {
             let mut failure = node.failed_start()?;
             if failure.is_none() {
                 node.supervise().await?;
-                let error = node.advance(stage, is_after_setup).await.err();
+                let error = node.advance(stage, is_after_setup, is_late).await.err();
                 failure =
                     error.filter(|_| is_late).map(|it| node.describe_timeout(self.timeout, &it));
             }
@@ -245,18 +247,23 @@ impl Node {
     }
 
     /// Moves `stage` on as far as the node has got. The error says why it is not ready.
-    async fn advance(&mut self, stage: &mut Stage, is_after_setup: bool) -> Result<()> {
+    async fn advance(
+        &mut self,
+        stage: &mut Stage,
+        is_after_setup: bool,
+        is_late: bool,
+    ) -> Result<()> {
         if self.supervision.has_completed {
             *stage = Stage::Ready;
             return Ok(());
         }
         if std::mem::take(&mut self.supervision.has_new_process) || !self.is_started {
             *stage = Stage::Started;
+            self.supervision.health_checked_at = Duration::ZERO;
         }
         let uptime = self.uptime().context("it keeps exiting")?;
         let node = Arc::clone(&self.probe.node);
-        if let (Stage::Started, Some(check)) = (*stage, &self.launch.health_check) {
-            node.run(check, node.timeouts.command()).await.context("its health check fails")?;
+        if *stage == Stage::Started && self.pass_awaited_check(uptime, is_late).await? {
             *stage = Stage::Healthy;
         }
         ensure!(node.group().kind != NodeKind::Job, "it is a job, and has not completed");
@@ -278,6 +285,23 @@ impl Node {
         }
         *stage = Stage::Ready;
         Ok(())
+    }
+
+    /// Runs the health check that other nodes wait for, and returns whether there is one.
+    ///
+    /// An entrypoint may first run a temporary server that passes the check, but accepts no other containers. Docker's
+    /// rare checks usually miss that server, and polling would always find it. So polling begins only with an open port.
+    async fn pass_awaited_check(&mut self, uptime: Duration, is_late: bool) -> Result<bool> {
+        let container = self.launch.container.as_ref().filter(|it| it.is_health_awaited);
+        let Some(ContainerOptions { health_check: Some(check), port, .. }) = container else {
+            return Ok(false);
+        };
+        let node = &self.probe.node;
+        let is_due = is_late || uptime >= check.next_after(self.supervision.health_checked_at);
+        ensure!(is_due || is_reachable(&node.home, *port)?, "its health check is not due yet");
+        let result = node.check_health(check).await;
+        self.supervision.health_checked_at = self.uptime().unwrap_or_default();
+        result.map(|()| true)
     }
 
     fn has_crashed(&mut self) -> Result<bool> {

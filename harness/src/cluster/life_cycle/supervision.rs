@@ -30,6 +30,8 @@ pub(crate) struct Supervision {
     started_at: Option<Instant>,
     /// Whether the launch has yet to notice the last start.
     pub(super) has_new_process: bool,
+    /// The uptime at which the launch last ran the health check of this process.
+    pub(super) health_checked_at: Duration,
     /// Before the test, any exit that a restart follows is tolerated.
     pub(super) has_test_begun: bool,
     /// Whether it gets no faults, and has exited with code 0.

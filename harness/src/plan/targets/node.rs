@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
-use sandbox::image::RunOptions;
+use anyhow::{Context, Result, ensure};
+use sandbox::image::{HealthCheck, RunOptions};
 use workloads::BoxFuture;
 
 use super::{MayExit, NodeGroup, RestartPolicy, StartCondition, StopSignal};
@@ -54,6 +54,13 @@ impl NodeContext {
     pub(crate) fn in_image(&self, command: &[String]) -> Vec<String> {
         let launcher = self.home.join(sandbox::image::EXEC_SCRIPT).display().to_string();
         [&[launcher], command].concat()
+    }
+
+    /// Runs the health check of the node's container. A longer `timeouts.command` replaces its own timeout.
+    pub(crate) async fn check_health(&self, check: &HealthCheck) -> Result<()> {
+        let timeout = check.timeout().max(self.timeouts.command());
+        let result = self.run(&self.in_image(&check.command), timeout).await;
+        result.context("its health check fails, or exceeds its `timeout`")
     }
 
     /// Sets a secret environment variable for the nodes, commands and subprocess clients that start from now on.
@@ -141,8 +148,6 @@ pub struct Launch {
     pub host_names: Vec<String>,
     /// How often `restart` applies.
     pub(crate) restarts_max: u32,
-    /// The command behind [`StartCondition::Healthy`]. `None`: the target's `ready`.
-    pub(crate) health_check: Option<Vec<String>>,
     /// How long the process must have run before the test begins.
     pub(crate) min_uptime: Duration,
     /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, unless the node
@@ -163,6 +168,11 @@ pub(crate) struct ContainerOptions {
     pub(crate) options: RunOptions,
     /// Commands that run in it once, after its first start.
     pub(crate) post_start: Vec<Vec<String>>,
+    pub(crate) health_check: Option<HealthCheck>,
+    /// Whether another node waits for that check. Otherwise [`StartCondition::Healthy`] means the target's `ready`.
+    pub(crate) is_health_awaited: bool,
+    /// The port on which it is meant to serve, if that is known.
+    pub(crate) port: Option<u16>,
 }
 
 impl Launch {
@@ -187,7 +197,6 @@ impl Launch {
             after_start: Vec::new(),
             host_names: Vec::new(),
             restarts_max: u32::MAX,
-            health_check: None,
             min_uptime: Duration::ZERO,
             may_be_job: false,
             is_workload: false,

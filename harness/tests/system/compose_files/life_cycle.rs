@@ -40,11 +40,41 @@ fn an_init_container_and_a_wipe_leave_the_source_of_a_bind_mount_intact() {
 #[ignore = "slow tier"]
 fn a_health_check_may_need_a_peer_and_a_dependent_service_waits_for_it() {
     let project = project("
-  db: { <<: *shell, volumes: [shared:/s], post_start: [{ command: sh -c ':>/hook' }], healthcheck: { test: 'cat /hook /s/peer' } }
+  db: { <<: *shell, volumes: [shared:/s], post_start: [{ command: sh -c ':>/hook' }], healthcheck: { test: 'cat /hook /s/peer', interval: 100ms } }
   peer: { <<: *shell, volumes: [shared:/s], command: ['sleep 1; : >/s/peer; exec sleep 600'] }
   app: { <<: *shell, volumes: [shared:/s], command: ['echo /s/*; exec sleep 600'], depends_on: { db: { condition: service_healthy } } }");
     project.run(0);
     assert_eq!(project.log("app"), "/s/peer\n");
+}
+
+/// Passes its health check for two seconds on loopback alone, as the temporary server of an entrypoint does.
+const TWO_STAGES: &str = r#"
+sub listen_at { socket($_[0], 2, 1, 0); bind($_[0], pack("SnC4x8", 2, 7000, $_[1], 0, 0, $_[2])) or die; listen($_[0], 1) }
+listen_at(*EARLY, 127, 1); open(FILE, ">/up"); sleep 2; close(EARLY);
+open(FILE, ">/s/initialized"); listen_at(*LATE, 0, 0); sleep 600;
+"#;
+
+#[test]
+#[ignore = "slow tier"]
+fn a_dependent_service_starts_before_the_first_interval_only_once_a_port_is_open_to_it() {
+    let project = project("
+  db: { <<: *shell, volumes: [shared:/s, ./db.pl:/db.pl:ro], command: [exec perl /db.pl], healthcheck: { test: cat /up, interval: 1h } }
+  app: { <<: *shell, volumes: [shared:/s], command: ['echo /s/*; exec sleep 600'], depends_on: { db: { condition: service_healthy } } }");
+    project.0.write("db.pl", TWO_STAGES);
+    project.run(0);
+    assert_eq!(project.log("app"), "/s/initialized\n");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_health_check_has_its_own_timeout() {
+    let project = project(
+        "
+  db: { <<: *shell, healthcheck: { test: 'test -e /up || { sleep 7; : >/up; }', timeout: 1m } }",
+    );
+    project.edit_suite("faults: [", "timeouts: { startup: 30s, command: 1s }\nfaults: [");
+    project.edit_suite("kill", "pause");
+    project.run(0);
 }
 
 #[test]
