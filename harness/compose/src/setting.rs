@@ -73,7 +73,7 @@ impl Setting {
 }
 
 /// Returns the name in `$NAME`, `${NAME}` or `${NAME:?message}`.
-fn variable_name(word: &str) -> Option<&str> {
+pub(crate) fn variable_name(word: &str) -> Option<&str> {
     word.strip_prefix('$')?.trim_start_matches('{').split([':', '?', '}']).next()
 }
 

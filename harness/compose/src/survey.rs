@@ -160,9 +160,7 @@ impl Survey {
             Subject::Database(_) | Subject::UnknownServers { .. } => self.options.servers.clone(),
         };
         let is_member = |it: &Container| cluster.contains(&it.service);
-        let unchecked = services(&self.project, &|it| {
-            is_member(it) && !matches!(it.health_check(), Ok(Some(_)))
-        });
+        let unchecked = services(&self.project, &|it| is_member(it) && !it.has_health_check());
         let mut warnings = Vec::new();
         if !unchecked.is_empty()
             && self.project.containers.iter().filter(|it| is_member(it)).count() > 1
@@ -179,6 +177,10 @@ impl Survey {
                     .loses_writes
                     .map(|it| format!("the suite does not check for lost writes: {it}")),
             );
+            let servers = all.iter().filter(|it| cluster.contains(it.name()));
+            warnings.extend(servers.filter(|it| database::lacks_jetstream(it)).map(|it| {
+                format!("the client needs JetStream, which {} does not seem to run; add `-js` to its command", it.name())
+            }));
             let others = all
                 .iter()
                 .filter(|it| it.container.kind == Kind::Server && !cluster.contains(it.name()));

@@ -212,15 +212,35 @@ fn login(product: &Product, members: &[&Service<'_>]) -> Vec<(&'static str, Valu
 /// Whether a server is configured to lose acknowledged writes when its process is killed.
 pub(super) fn is_volatile(service: &Service<'_>) -> bool {
     match Product::of(service).map(|it| it.target) {
-        Some("redis") if service.container.image.contains("bitnami") => {
-            service.is_configured(&["aof enabled no", "appendonly no"])
-        }
-        Some("redis") => !service.is_configured(&["appendonly yes"]),
+        Some("redis") => !redis_writes_before_reply(service),
         Some("postgres") => service.is_configured(&["synchronous commit off"]),
         Some("mysql") => service.is_configured(&["flush log at trx commit 0"]),
         Some("consul") => service.runs("-dev") || service.container.command.is_empty(),
         _ => false,
     }
+}
+
+/// With `appendfsync everysec`, the default, Redis postpones even its `write` while an fsync is running
+/// (`flushAppendOnlyFile` in `src/aof.c`).
+fn redis_writes_before_reply(service: &Service<'_>) -> bool {
+    let is_set = |directive: &str, value: &str| match service.find_value(&format!("--{directive}"))
+    {
+        Some(found) => found.eq_ignore_ascii_case(value),
+        None => service.is_configured(&[&format!("{directive} {value}")]),
+    };
+    let is_on_by_default = service.container.image.contains("bitnami")
+        && !service.is_configured(&["aof enabled no"])
+        && !is_set("appendonly", "no");
+    (is_on_by_default || is_set("appendonly", "yes"))
+        && (is_set("appendfsync", "always") || is_set("appendfsync", "no"))
+}
+
+/// Whether it is a NATS server of which nothing shows that it runs JetStream.
+pub(super) fn lacks_jetstream(service: &Service<'_>) -> bool {
+    let disabled =
+        ["js false", "jetstream false", "jetstream disabled", "jetstream off", "jetstream no"];
+    Product::of(service).is_some_and(|it| it.target == "nats")
+        && (!service.is_configured(&["js", "jetstream"]) || service.is_configured(&disabled))
 }
 
 fn write_loss(target: &str, primary: &Service<'_>, all: &[Service<'_>]) -> Option<&'static str> {
@@ -236,6 +256,84 @@ fn write_loss(target: &str, primary: &Service<'_>, all: &[Service<'_>]) -> Optio
         return Some("replication is asynchronous, so a failover may lose acknowledged writes");
     }
     let is_killed = primary.has_volume() || primary.has_restart_policy();
-    (is_killed && is_volatile(primary))
-        .then_some("the server acknowledges writes before it stores them, so a kill may lose them")
+    (is_killed && is_volatile(primary)).then_some(match target {
+        "redis" => {
+            "without `appendonly yes` and `appendfsync always`, a kill may lose acknowledged writes"
+        }
+        _ => "the server acknowledges writes before it stores them, so a kill may lose them",
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Options, import};
+
+    /// Describes a service that mounts `file` as `/server.conf`.
+    fn describe<T>(image: &str, command: &[&str], file: &str, of: fn(&Service<'_>) -> T) -> T {
+        let configs = json!([{ "source": "conf", "target": "/server.conf" }]);
+        let db = json!({ "image": image, "command": command, "configs": configs, "environment": { "PORT": "7" } });
+        let config =
+            json!({ "services": { "db": db }, "configs": { "conf": { "content": file } } });
+        let project = import::project(&config, &Options::default()).unwrap();
+        of(&Service::all(&project, &config)[0])
+    }
+
+    #[test]
+    fn redis_survives_a_kill_only_if_it_writes_its_log_before_each_reply() {
+        for (image, command, file, expected) in [
+            ("redis", "--appendonly yes", "", true),
+            ("redis", "--appendfsync always", "", true),
+            ("redis", "--appendonly yes --appendfsync always", "", false),
+            ("valkey/valkey", "--appendonly yes --appendfsync no", "", false),
+            ("redis", "--appendfsync always", "appendonly yes\nappendfsync everysec", false),
+            ("redis", "--appendfsync everysec", "appendonly yes\nappendfsync always", true),
+            (
+                "redis",
+                "",
+                "appendonly yes\n# appendfsync always\nno-appendfsync-on-rewrite no",
+                true,
+            ),
+            ("bitnami/redis", "", "", true),
+            ("bitnami/redis", "", "appendfsync always", false),
+        ] {
+            let words: Vec<&str> = command.split_whitespace().collect();
+            assert_eq!(describe(image, &words, file, is_volatile), expected, "{command} {file}");
+        }
+    }
+
+    #[test]
+    fn the_port_is_the_one_that_the_server_itself_is_given() {
+        let urls = "--listen-client-urls=http://127.0.0.1:1,http://0.0.0.0:7/";
+        for (image, command, expected) in [
+            ("postgres", &["postgres", "-p", "7"][..], 7),
+            ("postgres", &["-p7"], 7),
+            ("postgres", &["postgres", "-c", "port=7", "-c", "fsync=on"], 7),
+            ("postgres", &["sh", "-c", "postgres -p \"$PORT\" & mkdir -p 8; wait"], 7),
+            ("postgres", &["sh", "-c", "pg_basebackup -U postgres -p 8 && exec postgres"], 5432),
+            ("nats", &["--port", "7", "-m", "8"], 7),
+            ("consul", &["agent", "-http-port=7"], 7),
+            ("minio", &["server", "--address", ":7", "--console-address", ":8"], 7),
+            ("etcd", &["etcd", urls], 7),
+        ] {
+            let port = describe(image, command, "", |it| Product::of(it).unwrap().port_of(it));
+            assert_eq!(port, expected, "{command:?}");
+        }
+    }
+
+    #[test]
+    fn nats_runs_jetstream_only_on_request() {
+        for (command, file, expected) in [
+            ("-m=8222", "", true),
+            ("-js", "", false),
+            ("-c=/server.conf", "jetstream { store_dir: /data }", false),
+            ("-c=/server.conf", "jetstream: disabled", true),
+        ] {
+            assert_eq!(
+                describe("nats", &[command], file, lacks_jetstream),
+                expected,
+                "{command} {file}"
+            );
+        }
+    }
 }

@@ -17,7 +17,9 @@ pub(super) struct Product {
     images: &'static str,
     programs: &'static str,
     pub(super) port: u16,
-    pub(super) port_settings: &'static str,
+    /// The options of its command line that set a port or an address, without dashes. They override the settings.
+    port_options: &'static str,
+    port_settings: &'static str,
     /// The most privileged first.
     pub(super) accounts: &'static [Account],
 }
@@ -39,7 +41,8 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "postgres postgresql postgis pgvector timescaledb patroni spilo",
         programs: "postgres patroni",
         port: 5432,
-        port_settings: "PGPORT POSTGRESQL_PORT_NUMBER -p port",
+        port_options: "p port",
+        port_settings: "PGPORT POSTGRESQL_PORT_NUMBER --port",
         accounts: &[
             Account {
                 default_user: "postgres",
@@ -60,6 +63,7 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "mysql mariadb percona",
         programs: "mysqld mariadbd",
         port: 3306,
+        port_options: "P",
         port_settings: "--port MYSQL_TCP_PORT MYSQL_PORT_NUMBER MARIADB_PORT_NUMBER",
         accounts: &[
             Account {
@@ -81,6 +85,7 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "mongo mongodb",
         programs: "mongod mongos",
         port: 27017,
+        port_options: "",
         port_settings: "--port MONGODB_PORT_NUMBER",
         accounts: &[
             Account {
@@ -102,6 +107,7 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "rabbitmq",
         programs: "rabbitmq-server",
         port: 5672,
+        port_options: "",
         port_settings: "RABBITMQ_NODE_PORT RABBITMQ_NODE_PORT_NUMBER",
         accounts: &[
             Account {
@@ -123,7 +129,8 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "nats",
         programs: "nats-server",
         port: 4222,
-        port_settings: "-p NATS_CLIENT_PORT_NUMBER",
+        port_options: "p port",
+        port_settings: "NATS_CLIENT_PORT_NUMBER",
         accounts: &[Account {
             user: "--user NATS_USERNAME",
             password: "--pass --auth NATS_PASSWORD NATS_TOKEN",
@@ -135,7 +142,8 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "minio",
         programs: "minio",
         port: 9000,
-        port_settings: "MINIO_API_PORT_NUMBER",
+        port_options: "address",
+        port_settings: "MINIO_API_PORT_NUMBER MINIO_ADDRESS",
         accounts: &[Account {
             user: "MINIO_ROOT_USER MINIO_ACCESS_KEY",
             password: "MINIO_ROOT_PASSWORD MINIO_SECRET_KEY",
@@ -147,6 +155,7 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "redis valkey keydb",
         programs: "redis-server valkey-server keydb-server",
         port: 6379,
+        port_options: "",
         port_settings: "--port REDIS_PORT_NUMBER VALKEY_PORT_NUMBER",
         accounts: &[Account {
             password: "--requirepass REDIS_PASSWORD VALKEY_PASSWORD",
@@ -158,7 +167,8 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "etcd",
         programs: "etcd",
         port: 2379,
-        port_settings: "",
+        port_options: "listen-client-urls",
+        port_settings: "ETCD_LISTEN_CLIENT_URLS",
         accounts: &[Account { password: "ETCD_ROOT_PASSWORD", ..ACCOUNT }],
     },
     Product {
@@ -166,7 +176,8 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "consul",
         programs: "consul",
         port: 8500,
-        port_settings: "-http-port CONSUL_HTTP_PORT_NUMBER",
+        port_options: "http-port",
+        port_settings: "CONSUL_HTTP_PORT_NUMBER",
         accounts: &[Account { password: "CONSUL_HTTP_TOKEN", ..ACCOUNT }],
     },
     Product {
@@ -174,6 +185,7 @@ pub(super) const PRODUCTS: &[Product] = &[
         images: "zookeeper",
         programs: "zkServer.sh",
         port: 2181,
+        port_options: "",
         port_settings: "ZOO_PORT_NUMBER ZOOKEEPER_CLIENT_PORT",
         accounts: &[ACCOUNT],
     },
@@ -215,9 +227,18 @@ impl Product {
     }
 
     pub(super) fn port_of(&self, service: &Service<'_>) -> u16 {
-        let setting = service.find_setting(self.port_settings);
-        setting.and_then(|it| it.resolve(service.project).ok()?.parse().ok()).unwrap_or(self.port)
+        let option = service.server_option(self.programs, self.port_options);
+        let setting = || parse_port(&service.find_value(self.port_settings)?);
+        option.as_deref().and_then(parse_port).or_else(setting).unwrap_or(self.port)
     }
+}
+
+/// Parses a port, an address, or a list of URLs, of which clients can use only those without TLS and beyond loopback.
+fn parse_port(text: &str) -> Option<u16> {
+    let is_unusable =
+        |url: &str| ["https:", "unix", "//127.", "//localhost:"].iter().any(|it| url.contains(it));
+    let url = text.split(',').min_by_key(|it| is_unusable(it))?;
+    url.trim_end_matches('/').rsplit(':').next()?.parse().ok()
 }
 
 pub(super) fn is_sentinel(service: &Service<'_>) -> bool {

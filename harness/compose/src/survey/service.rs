@@ -6,6 +6,7 @@ use sandbox::image::Image;
 use serde_json::Value;
 
 use crate::project::{Mount, stem};
+use crate::setting::variable_name;
 use crate::{Container, Project, Setting};
 
 /// A mounted directory with more entries is no configuration.
@@ -100,9 +101,7 @@ impl<'a> Service<'a> {
 
     /// Whether its command names one of `programs`.
     pub(super) fn runs(&self, programs: &str) -> bool {
-        let command = self.container.arguments().join(" ");
-        let mut names = command.split_whitespace().filter_map(|it| it.rsplit('/').next());
-        names.any(|name| programs.split(' ').any(|it| it == name))
+        names_program(&self.container.arguments().join(" "), programs)
     }
 
     /// Whether its configuration has one of `phrases`, whatever punctuation separates their words.
@@ -127,7 +126,7 @@ impl<'a> Service<'a> {
     }
 
     /// Returns the first of `sources` that has a value. Each is a variable, which may have a variant with `_FILE`, or an
-    /// option, which may also be in a variable of flags or in a configuration file.
+    /// option with `--`, which may also be in a variable of flags or in a configuration file.
     pub(super) fn find_setting(&self, sources: &str) -> Option<Setting> {
         let environment = &self.container.environment;
         let blank = Setting { service: self.name().clone(), ..Setting::default() };
@@ -160,6 +159,32 @@ impl<'a> Service<'a> {
             .find(|it| it.resolve(self.project).is_ok_and(|value| !value.is_empty()))
     }
 
+    /// Returns the value of [`Service::find_setting`].
+    pub(super) fn find_value(&self, sources: &str) -> Option<String> {
+        self.find_setting(sources)?.resolve(self.project).ok()
+    }
+
+    /// Returns the last value that the server's own command line gives one of the options `names`, with any number of
+    /// dashes. In a script, that is the last command that names one of `programs`: for others, `-p` means something else.
+    pub(super) fn server_option(&self, programs: &str, names: &str) -> Option<String> {
+        let script = self.container.arguments().join(" ").replace("\\\n", " ");
+        let mut commands = script.rsplit([';', '&', '|', '\n']).filter(|it| !it.trim().is_empty());
+        let last = commands.clone().next();
+        let command = commands.find(|it| names_program(it, programs)).or(last)?;
+        let words = command.split([' ', '\t', '=', '"', '\'']).filter(|it| !it.is_empty());
+        let words: Vec<&str> = words.collect();
+        let value = words.iter().enumerate().rev().find_map(|(index, word)| {
+            let option = word.trim_start_matches('-');
+            names.split_whitespace().find_map(|name| match option.strip_prefix(name)? {
+                "" => words.get(index + 1).copied(),
+                // As in `-p5433`.
+                rest => (option != *word && rest.parse::<u16>().is_ok()).then_some(rest),
+            })
+        })?;
+        let expanded = variable_name(value).and_then(|it| self.container.environment.get(it));
+        Some(expanded.map_or(value, String::as_str).to_owned())
+    }
+
     pub(super) fn has_restart_policy(&self) -> bool {
         self.container.restart.attempts > 0
     }
@@ -183,6 +208,11 @@ impl<'a> Service<'a> {
     pub(super) fn has_image_volume(&self) -> bool {
         Image::open(&self.container.image).is_ok_and(|it| it.has_volumes())
     }
+}
+
+fn names_program(command: &str, programs: &str) -> bool {
+    let mut names = command.split_whitespace().filter_map(|it| it.rsplit('/').next());
+    names.any(|name| programs.split(' ').any(|it| it == name))
 }
 
 fn is_data_path(path: &str) -> bool {

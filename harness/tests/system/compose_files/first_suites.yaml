@@ -28,7 +28,7 @@ a sharded Redis:
   has: ["client: redis-cluster", "variable: REDIS_PASSWORD", "checkers: [convergence]", "# may-exit: [node]"]
 unrelated servers of one image:
   services:
-    redis1: { image: "redis:0", command: [sh, -c, "redis-server --port 7001 --appendonly yes --requirepass made-up"], volumes: *data }
+    redis1: { image: "redis:0", command: [sh, -c, "redis-server --port 7001 --appendonly yes --appendfsync always --requirepass made-up"], volumes: *data }
     redis2: { image: "redis:0" }
   has: ["servers: [redis1]", "port: 7001", "argument: --requirepass", "set: {}", "no client uses redis2"]
   lacks: ["partition:"]
@@ -53,3 +53,11 @@ a MongoDB without a replica set:
   services:
     db: { image: "mongo:0", environment: { MONGO_INITDB_ROOT_USERNAME: admin, MONGO_INITDB_ROOT_PASSWORD: made-up } }
   has: [--read-concern=local, "variable: MONGO_INITDB_ROOT_PASSWORD"]
+a Redis that syncs its log once a second:
+  services:
+    redis: { image: "redis:0", command: [--appendonly, "yes"], volumes: *data }
+  has: ["checkers: [convergence]", appendfsync always]
+a NATS without JetStream:
+  services:
+    nats: { image: "nats:0", command: [-p, "4333"] }
+  has: ["port: 4333", needs JetStream]
