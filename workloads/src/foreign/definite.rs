@@ -91,6 +91,7 @@ const S3: &[&str] = &[
     // HTTP forbids a server to perform a request whose `If-Match` is false.
     "PreconditionFailed",
     // The request was not authenticated.
+    "AuthorizationHeaderMalformed",
     "InvalidAccessKeyId",
     "RequestTimeTooSkewed",
     "SignatureDoesNotMatch",

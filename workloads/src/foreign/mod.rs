@@ -14,6 +14,7 @@ mod etcd;
 mod login;
 mod nats;
 pub(crate) mod postgres;
+mod redirection;
 mod redis;
 mod redis_cluster;
 mod s3;

@@ -19,7 +19,9 @@ use std::time::Duration;
 use checker::{Function, Value};
 use store::client::resp::Reply;
 
+use super::command::BrokenClient;
 use super::login::LOGIN_HINT;
+use super::redirection::refuse_shards;
 use super::{Login, Standing, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
@@ -56,6 +58,7 @@ struct RedisClient {
     /// Whether the server was the primary when the client connected.
     is_primary: bool,
     is_elsewhere: bool,
+    broken: Option<BrokenClient>,
 }
 
 impl Connector for RedisConnector {
@@ -72,7 +75,8 @@ impl Connector for RedisConnector {
             })?);
             let waits = self.waits.then_some(timeout / 2);
             let (has_sets, is_elsewhere) = (self.has_sets, false);
-            let client = RedisClient { connection, has_sets, waits, is_primary, is_elsewhere };
+            let client =
+                RedisClient { connection, has_sets, waits, is_primary, is_elsewhere, broken: None };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -89,6 +93,7 @@ impl Client for RedisClient {
                 self.connection.give_up();
             }
             self.is_elsewhere = trouble.begins_with(&ELSEWHERE);
+            self.broken = refuse_shards(&trouble, &mut self.connection).await;
             unanswered(&invocation.f, trouble.to_string(), definite::in_redis(&trouble))
         })
     }
@@ -99,6 +104,10 @@ impl Client for RedisClient {
 
     fn is_elsewhere(&self) -> bool {
         self.is_elsewhere
+    }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.broken.as_ref()
     }
 }
 

@@ -14,6 +14,8 @@ use std::time::Duration;
 use checker::Function;
 use store::client::resp::Reply;
 
+use super::command::BrokenClient;
+use super::redirection::{Redirection, refuse_mapped_ports};
 use super::redis::{
     ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
 };
@@ -45,6 +47,7 @@ struct ClusterClient {
     /// Where keys were found.
     owners: HashMap<String, SocketAddr>,
     is_elsewhere: bool,
+    broken: Option<BrokenClient>,
 }
 
 impl Connector for ClusterConnector {
@@ -66,6 +69,7 @@ impl Connector for ClusterConnector {
                 connections,
                 owners,
                 is_elsewhere,
+                broken: None,
             };
             Ok(Box::new(client) as Box<dyn Client>)
         })
@@ -92,6 +96,10 @@ impl Client for ClusterClient {
     fn is_elsewhere(&self) -> bool {
         self.is_elsewhere
     }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.broken.as_ref()
+    }
 }
 
 impl ClusterClient {
@@ -99,32 +107,64 @@ impl ClusterClient {
     async fn follow(&mut self, invocation: &Invocation) -> Result<Answer, Trouble> {
         let key = &invocation.key;
         if invocation.f == Function::ReadReplica {
-            let answer = self.ask(self.home, invocation).await;
+            let answer = self.ask(self.home, invocation, false).await;
             self.is_elsewhere = answer.as_ref().is_err_and(|error| error.begins_with(&LOST));
             return answer;
         }
         let mut server = self.owners.remove(key).unwrap_or(self.home);
+        let mut is_asking = false;
+        let mut redirected_by = None;
         for _ in 0..REDIRECTS_MAX {
-            let trouble = match self.ask(server, invocation).await {
+            let trouble = match self.ask(server, invocation, is_asking).await {
                 Ok(answer) => {
-                    self.owners.insert(key.clone(), server);
+                    self.owners.extend((!is_asking).then(|| (key.clone(), server)));
                     return Ok(answer);
                 }
                 Err(trouble) => trouble,
             };
-            let Some(other) = owner(&trouble) else {
+            let Some(redirection) = Redirection::parse(&trouble) else {
                 self.is_elsewhere = server == self.home && trouble.begins_with(&LOST);
+                if let (Trouble::Unsent(_), Some(previous)) = (&trouble, redirected_by)
+                    && let Some(mut connection) = self.connections.remove(&previous)
+                {
+                    self.broken = refuse_mapped_ports(previous, &mut connection).await;
+                    self.keep(previous, connection);
+                }
                 return Err(trouble);
             };
+            redirected_by = Some(server);
+            is_asking = redirection.is_ask;
+            let Some(other) = self.locate(server, &redirection).await else { return Err(trouble) };
             server = other;
         }
         Err(Trouble::Refused("MOVED again and again".to_owned()))
+    }
+
+    async fn locate(
+        &mut self,
+        server: SocketAddr,
+        redirection: &Redirection<'_>,
+    ) -> Option<SocketAddr> {
+        let mut connection = self.connections.remove(&server)?;
+        let address = redirection.locate(server, &mut connection).await;
+        self.keep(server, connection);
+        address.unwrap_or_else(|broken| {
+            self.broken = Some(broken);
+            None
+        })
+    }
+
+    fn keep(&mut self, server: SocketAddr, connection: Connection) {
+        if connection.is_usable() {
+            self.connections.insert(server, connection);
+        }
     }
 
     async fn ask(
         &mut self,
         server: SocketAddr,
         invocation: &Invocation,
+        is_asking: bool,
     ) -> Result<Answer, Trouble> {
         let mut connection = match self.connections.remove(&server) {
             Some(connection) => connection,
@@ -132,6 +172,9 @@ impl ClusterClient {
                 .await
                 .map_err(|it| Trouble::Unsent(it.kind()))?,
         };
+        if is_asking {
+            connection.request(&["ASKING"]).await?;
+        }
         let answer = match invocation.f {
             Function::ReadReplica => {
                 read_replica(&mut connection, &invocation.key, self.has_sets).await
@@ -156,16 +199,12 @@ async fn read_replica(
     let [Reply::Simple(_), reply, Reply::Simple(_)] = &replies[..] else {
         return Err(garbled(&Reply::Array(replies)));
     };
-    read_answer(&Function::ReadReplica, reply).map_err(|error| match owner(&error) {
-        Some(primary) => Trouble::Refused(format!("{NOT_REPLICA} the key's primary is {primary}")),
-        None => error,
+    read_answer(&Function::ReadReplica, reply).map_err(|error| match Redirection::parse(&error) {
+        Some(Redirection { is_ask: false, endpoint, .. }) => {
+            Trouble::Refused(format!("{NOT_REPLICA} the key's primary is {endpoint}"))
+        }
+        _ => error,
     })
-}
-
-/// Returns the server that has a key, as another one says: `MOVED 3999 10.0.0.2:6379`.
-fn owner(trouble: &Trouble) -> Option<SocketAddr> {
-    let Trouble::Refused(text) = trouble else { return None };
-    text.strip_prefix("MOVED ")?.split(' ').nth(1)?.parse().ok()
 }
 
 /// Returns whether a server is a primary, and how far it and its replicas have got. An error while
@@ -184,19 +223,4 @@ pub(super) async fn standing(
     let primary =
         field(&text, "master_host").map_or_else(|| server.ip().to_string(), str::to_owned);
     Ok(Standing { group: primary, ..standing_of_one(server, login, timeout).await? })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_key_is_followed_to_the_server_that_is_named() {
-        let refused = |text: &str| Trouble::Refused(text.to_owned());
-        let expected = SocketAddr::from(([10, 0, 0, 2], 6379));
-        assert_eq!(owner(&refused("MOVED 3999 10.0.0.2:6379")), Some(expected));
-        for other in ["CLUSTERDOWN The cluster is down", "MOVED", "ASK 3999 10.0.0.2:6379"] {
-            assert_eq!(owner(&refused(other)), None, "{other}");
-        }
-    }
 }

@@ -47,7 +47,8 @@ const KEY_DOES_NOT_EXIST: u32 = 20;
 /// In reply to a compare-and-set: the key has another value.
 const PRECONDITION_FAILED: u32 = 22;
 
-/// A program of the user that does not keep to the protocol.
+/// A client that cannot go on, such as a program that does not keep to the protocol. It ends the run with an error,
+/// so that the server is not blamed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the client `{program}` {what}")]
 pub struct BrokenClient {

@@ -1,12 +1,13 @@
 //! The S3 requests on the test bucket, over one HTTP/1.1 connection.
 //!
-//! Each request is sent at most once, and redirects are errors.
+//! Each request is sent at most once, unless the server refuses its signature and names another region. Redirects are
+//! errors.
 
 use std::io;
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use http::header::{CONTENT_LENGTH, HOST, IF_MATCH, TRANSFER_ENCODING};
+use http::header::{CONTENT_LENGTH, HOST, IF_MATCH, InvalidHeaderValue, TRANSFER_ENCODING};
 use http::{HeaderValue, Method, Request, Response, request};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::client::conn::http1::SendRequest;
@@ -23,6 +24,7 @@ const BUCKET: &str = "schism";
 const CREDENTIALS: Credentials<'static> = Credentials {
     access_key: "GK000000000000000000000000",
     secret_key: "0000000000000000000000000000000000000000000000000000000000000000",
+    region: "us-east-1",
 };
 
 /// A page of a listing has at most 1,000 names of 1 KiB.
@@ -88,6 +90,7 @@ pub(super) struct Bucket {
     /// The path of the bucket in requests.
     path: String,
     login: Login,
+    region: String,
     server: SocketAddr,
     sender: SendRequest<String>,
     /// How many requests other than `GET` may have reached the server.
@@ -100,6 +103,7 @@ impl Bucket {
         Ok(Bucket {
             path,
             login: login.clone(),
+            region: CREDENTIALS.region.to_owned(),
             server,
             sender: open(server).await?,
             updates_sent: 0,
@@ -176,17 +180,12 @@ impl Bucket {
         body: String,
     ) -> BoxFuture<'_, Result<Response<Bytes>, Error>> {
         Box::pin(async move {
-            let request = self.sign(request, body).map_err(|it| Error::unsent(&it))?;
-            // A server may close the connection between any two requests.
-            if self.sender.ready().await.is_err() {
-                self.sender = open(self.server).await.map_err(|it| Error::unsent(&it))?;
+            let request = request.body(body).map_err(|it| Error::unsent(&it))?;
+            let mut response = self.exchange(request.clone()).await?;
+            if let Some(region) = expected_region(&response).filter(|it| *it != self.region) {
+                self.region = region;
+                response = self.exchange(request).await?;
             }
-            self.updates_sent += u64::from(request.method() != Method::GET);
-            let response = self.sender.send_request(request).await;
-            let (head, body) = response.map_err(|it| Error::lost(&it))?.into_parts();
-            let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-            let body = body.map_err(|it| Error::lost(&it))?.to_bytes();
-            let response = Response::from_parts(head, body);
             match response.status().as_u16() {
                 200 | 204 => Ok(response),
                 _ => Err(Error::from_response(&response)),
@@ -194,24 +193,50 @@ impl Bucket {
         })
     }
 
+    async fn exchange(&mut self, mut request: Request<String>) -> Result<Response<Bytes>, Error> {
+        self.sign(&mut request).map_err(|it| Error::unsent(&it))?;
+        // A server may close the connection between any two requests.
+        if self.sender.ready().await.is_err() {
+            self.sender = open(self.server).await.map_err(|it| Error::unsent(&it))?;
+        }
+        self.updates_sent += u64::from(request.method() != Method::GET);
+        let response = self.sender.send_request(request).await;
+        let (head, body) = response.map_err(|it| Error::lost(&it))?.into_parts();
+        let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+        let body = body.map_err(|it| Error::lost(&it))?.to_bytes();
+        Ok(Response::from_parts(head, body))
+    }
+
     fn path_of(&self, key: &str) -> String {
         format!("{}/{}", self.path, encode(key).replace("%2F", "/"))
     }
 
-    fn sign(&self, request: request::Builder, body: String) -> http::Result<Request<String>> {
-        let length = body.len();
-        let mut request = request.header(HOST, self.server.to_string()).body(body)?;
+    fn sign(&self, request: &mut Request<String>) -> Result<(), InvalidHeaderValue> {
+        let length = request.body().len();
+        request.headers_mut().insert(HOST, self.server.to_string().parse()?);
         let credentials = Credentials {
             access_key: self.login.user.as_deref().unwrap_or(CREDENTIALS.access_key),
             secret_key: self.login.password.as_deref().unwrap_or(CREDENTIALS.secret_key),
+            region: &self.region,
         };
-        credentials.sign(&mut request, Timestamp::now())?;
+        credentials.sign(request, Timestamp::now())?;
         // S3 demands the length of an empty body too, which hyper would omit.
         if request.method() == Method::PUT {
             request.headers_mut().insert(CONTENT_LENGTH, length.into());
         }
-        Ok(request)
+        Ok(())
     }
+}
+
+/// Returns the region that a server names when it refuses the scope of a signature.
+fn expected_region(response: &Response<Bytes>) -> Option<String> {
+    if response.status().is_success() {
+        return None;
+    }
+    let body = String::from_utf8_lossy(response.body());
+    let is_refused = texts_of(&body, "Code") == ["AuthorizationHeaderMalformed"];
+    let region = texts_of(&body, "Region").concat();
+    (is_refused && !region.is_empty()).then_some(region)
 }
 
 /// Returns the text of each XML element `name`, with its entities left escaped.

@@ -25,6 +25,7 @@ use http::header::ETAG;
 use http::{HeaderValue, Response};
 
 use self::bucket::{Bucket, Error};
+use super::command::BrokenClient;
 use super::{Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
@@ -50,6 +51,7 @@ struct S3Client {
     options: S3Connector,
     timeout: Duration,
     is_usable: bool,
+    broken: Option<BrokenClient>,
 }
 
 impl Connector for S3Connector {
@@ -61,7 +63,8 @@ impl Connector for S3Connector {
         Box::pin(async move {
             let bucket =
                 tokio::time::timeout(timeout, Bucket::connect(address, &self.login)).await??;
-            let client = S3Client { bucket, options: self.clone(), timeout, is_usable: true };
+            let client =
+                S3Client { bucket, options: self.clone(), timeout, is_usable: true, broken: None };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -79,6 +82,10 @@ impl Client for S3Client {
                 Ok(Err(error)) => error,
                 Err(_) => Error::Other("no reply in time".to_owned()),
             };
+            if let Error::Refused { status: 300..400, .. } = error {
+                self.broken =
+                    Some(BrokenClient::new("s3", format!("cannot follow a redirection: {error}")));
+            }
             // A final read is retried only if its client has become unusable.
             self.is_usable = error.code() == PRECONDITION_FAILED;
             let is_unsent = self.bucket.updates_sent == updates_before;
@@ -88,6 +95,10 @@ impl Client for S3Client {
 
     fn is_usable(&self) -> bool {
         self.is_usable
+    }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.broken.as_ref()
     }
 }
 

@@ -9,12 +9,12 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::{digest, hmac};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
-const REGION: &str = "us-east-1";
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(super) struct Credentials<'a> {
     pub(super) access_key: &'a str,
     pub(super) secret_key: &'a str,
+    pub(super) region: &'a str,
 }
 
 impl Credentials<'_> {
@@ -41,7 +41,7 @@ impl Credentials<'_> {
         let names = names.join(";");
         let request_hash = sha256(&format!("{canonical}\n{names}\n{body_hash}"));
 
-        let scope = format!("{}/{REGION}/s3/aws4_request", now.strftime("%Y%m%d"));
+        let scope = format!("{}/{}/s3/aws4_request", now.strftime("%Y%m%d"), self.region);
         let secret = format!("AWS4{}", self.secret_key).into_bytes();
         let key = scope.split('/').fold(secret, |key, part| mac(&key, part));
         let signature = hex(&mac(&key, &format!("{ALGORITHM}\n{time}\n{scope}\n{request_hash}")));
@@ -84,6 +84,7 @@ mod tests {
         let credentials = Credentials {
             access_key: "example",
             secret_key: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+            region: "us-east-1",
         };
         let mut request = Request::get("/?max-keys=2&prefix=J")
             .header("host", "examplebucket.s3.amazonaws.com")

@@ -18,6 +18,8 @@ use store::client::resp::Reply;
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::connection::Connection;
 use crate::elements::integer;
+use crate::foreign::command::BrokenClient;
+use crate::foreign::redirection::refuse_shards;
 use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary, open};
 use crate::foreign::{Speaks, definite};
 use crate::resp_client::garbled;
@@ -34,6 +36,7 @@ pub(super) struct RedisSession {
     is_replica: bool,
     /// Whether a replica may answer read-only transactions.
     replica_reads: bool,
+    broken: Option<BrokenClient>,
 }
 
 impl RedisSession {
@@ -47,7 +50,7 @@ impl RedisSession {
         let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
         let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);
         let (has_lists, replica_reads) = (connector.options.has_lists, connector.replica_reads);
-        Ok(RedisSession { connection, has_lists, waits, is_replica, replica_reads })
+        Ok(RedisSession { connection, has_lists, waits, is_replica, replica_reads, broken: None })
     }
 
     fn command(&self, database: &str, op: &MicroOp) -> Vec<String> {
@@ -73,12 +76,15 @@ impl RedisSession {
 
     /// Sends a request that has no effect on the data.
     async fn prepare(&mut self, words: &[&str]) -> Result<Reply, Failure> {
-        self.connection.request(words).await.map_err(|trouble| {
-            if trouble.begins_with(&ELSEWHERE) {
-                return Failure::NotPrimary(trouble.to_string());
-            }
-            unknown(&trouble)
-        })
+        let trouble = match self.connection.request(words).await {
+            Ok(reply) => return Ok(reply),
+            Err(trouble) => trouble,
+        };
+        self.broken = refuse_shards(&trouble, &mut self.connection).await;
+        if trouble.begins_with(&ELSEWHERE) {
+            return Err(Failure::NotPrimary(trouble.to_string()));
+        }
+        Err(unknown(&trouble))
     }
 }
 
@@ -92,6 +98,9 @@ impl Session for RedisSession {
         let commands: Vec<_> = commands.chain([vec!["EXEC".to_owned()]]).chain(role).collect();
         attempt.is_commit_sent = has_writes(ops);
         let mut replies = self.connection.pipeline(&commands).await.map_err(|it| unknown(&it))?;
+        if let Some(error) = first_error(&replies) {
+            self.broken = refuse_shards(&error, &mut self.connection).await;
+        }
         if let Some(role) = replies.pop_if(|_| !has_writes(ops)) {
             self.is_replica = !is_primary(&role);
             if self.is_replica && !self.replica_reads {
@@ -126,6 +135,10 @@ impl Session for RedisSession {
     fn is_replica(&self) -> bool {
         self.is_replica
     }
+
+    fn broken(&self) -> Option<&BrokenClient> {
+        self.broken.as_ref()
+    }
 }
 
 fn name(database: &str, key: i64) -> String {
@@ -136,19 +149,20 @@ fn unknown(trouble: &Trouble) -> Failure {
     Failure::Unknown(trouble.to_string())
 }
 
+fn first_error(replies: &[Reply]) -> Option<Trouble> {
+    replies.iter().find_map(|reply| match reply {
+        Reply::Error(text) => Some(Trouble::Refused(text.clone())),
+        _ => None,
+    })
+}
+
 /// Returns the results of `steps` commands, from the replies to these and to `EXEC`.
 fn executed(replies: &[Reply], steps: usize) -> Result<&[Reply], Failure> {
-    let first_error = || {
-        replies.iter().find_map(|reply| match reply {
-            Reply::Error(text) => Some(Trouble::Refused(text.clone())),
-            _ => None,
-        })
-    };
     match replies.last() {
         Some(Reply::Array(results)) if results.len() == steps => Ok(results),
         Some(Reply::Nil) => Err(Failure::Aborted("a watched key has changed".to_owned())),
         Some(Reply::Error(text)) if definite::in_redis(&Trouble::Refused(text.clone())) => {
-            Err(match first_error() {
+            Err(match first_error(replies) {
                 Some(cause) if cause.begins_with(&ELSEWHERE) => {
                     Failure::NotPrimary(cause.to_string())
                 }

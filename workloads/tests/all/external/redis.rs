@@ -90,3 +90,65 @@ async fn only_a_node_of_another_shard_is_no_replica() {
         assert_eq!(client.is_usable(), is_other_shard);
     }
 }
+
+/// Starts a server that redirects every write with `error`, and answers `CLUSTER` commands with `about`, if any.
+async fn redirecting(error: String, about: Option<String>) -> Fake {
+    Fake::start(move |_, words| match (words[0].as_str(), &about) {
+        ("ROLE", _) => say(PRIMARY),
+        ("MULTI", _) => say("+OK\r\n"),
+        ("CLUSTER", Some(text)) => say(&format!("${}\r\n{text}\r\n", text.len())),
+        ("CLUSTER", None) => say("-NOPERM\r\n"),
+        _ => say(&format!("-{error}\r\n")),
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_redirection_is_followed_however_it_names_its_destination() {
+    let owner = Fake::start(|_, _| say("+OK\r\n")).await;
+    let port = owner.address.port();
+    let nodes = format!(
+        "a :1@2 myself,master - 0 0 1 connected 0-4 6 [6->-b]\nb {}@2,name master - 0 0 2 connected 5 7-9\n",
+        owner.address
+    );
+    for (error, nodes) in [
+        (format!("MOVED 5 localhost:{port}"), None),
+        (format!("MOVED 5 :{port}"), None),
+        (format!("ASK 6 {}", owner.address), None),
+        ("MOVED 5 ?:1".to_owned(), Some(&nodes)),
+        ("MOVED 8 :1".to_owned(), Some(&nodes)),
+        ("ASK 6 localhost:1".to_owned(), Some(&nodes)),
+    ] {
+        let server = redirecting(error.clone(), nodes.cloned()).await;
+        let mut client = connect(Speaks::RedisCluster, "register", server.address).await;
+        assert_eq!(invoke(&mut *client, Function::Write).await, "ok 7", "{error}");
+        let requests = owner.requests();
+        let was_asking = requests.iter().rev().nth(1).is_some_and(|it| it[0] == "ASKING");
+        assert_eq!(was_asking, error.starts_with("ASK"), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_redirection_that_cannot_be_followed_is_a_failure_of_the_client() {
+    let shards = |count: u8| Some(format!("cluster_size:{count}\r\n"));
+    let mapped = Some("a 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-4\n".to_owned());
+    // It keeps its port, and refuses connections.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let closed = socket.local_addr().unwrap().to_string();
+    for (protocol, workload, f, endpoint, about, is_broken) in [
+        (Speaks::RedisCluster, "register", Function::Write, "?:1", None, true),
+        (Speaks::RedisCluster, "register", Function::Write, ":0", None, false),
+        (Speaks::RedisCluster, "register", Function::Write, &closed, mapped, true),
+        (Speaks::RedisCluster, "register", Function::Write, &closed, None, false),
+        (Speaks::Redis, "register", Function::Write, "127.0.0.1:1", shards(3), true),
+        (Speaks::Redis, "append", Function::Txn, "127.0.0.1:1", shards(3), true),
+        (Speaks::Redis, "register", Function::Write, "127.0.0.1:1", shards(1), false),
+    ] {
+        let server = redirecting(format!("MOVED 5 {endpoint}"), about).await;
+        let mut client = connect(protocol, workload, server.address).await;
+        let outcome = invoke(&mut *client, f).await;
+        assert!(outcome.starts_with("fail"), "{outcome}");
+        assert_eq!(client.broken().is_some(), is_broken, "{workload}: {outcome}");
+    }
+}

@@ -40,7 +40,7 @@ impl Server {
     }
 }
 
-/// Returns the method, URI, `If-Match` and body.
+/// Returns the method, URI, `If-Match`, the region unless it is the default, and the body.
 async fn read_request(stream: &mut TcpStream) -> String {
     let mut reader = BufReader::new(stream);
     let mut head = String::new();
@@ -49,6 +49,8 @@ async fn read_request(stream: &mut TcpStream) -> String {
     let mut body = vec![0; header("content-length: ").map_or(0, |it| it.parse().unwrap())];
     reader.read_exact(&mut body).await.unwrap();
     let mut words: Vec<&str> = head.split(' ').take(2).chain(header("if-match: ")).collect();
+    let region = header("authorization: ").and_then(|it| it.split('/').nth(2));
+    words.extend(region.filter(|it| *it != "us-east-1"));
     words.push(std::str::from_utf8(&body).unwrap());
     words.join(" ").trim_end().to_owned()
 }
@@ -158,5 +160,28 @@ async fn cas_needs_a_server_that_refuses_a_wrong_etag_and_accepts_the_right_one(
         let server = Server::start([200, 200, wrong, right].map(|it| reply(it, "")).into()).await;
         let result = format!("{:?}", Speaks::S3.probe_cas(server.address).await);
         assert!(result.contains(expected), "{wrong}, {right}: {result}");
+    }
+}
+
+#[tokio::test]
+async fn a_request_is_signed_again_for_the_region_that_its_refusal_names() {
+    let refusal =
+        "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-1</Region></Error>";
+    let server =
+        Server::start(vec![reply(400, refusal), reply(200, ""), reply(400, refusal)]).await;
+    let mut client = connect(Speaks::S3, "register", server.address).await;
+    assert_eq!(invoke(&mut *client, Write).await, "ok 7");
+    assert!(invoke(&mut *client, Write).await.starts_with("fail 400"));
+    let signed_again = "PUT /schism/k%3A1 eu-west-1 7";
+    assert_eq!(server.requests(), ["PUT /schism/k%3A1 7", signed_again, signed_again]);
+}
+
+#[tokio::test]
+async fn a_redirection_is_a_failure_of_the_client() {
+    for (status, is_broken) in [(307, true), (503, false)] {
+        let server = Server::start(vec![error(status, "Elsewhere")]).await;
+        let mut client = connect(Speaks::S3, "register", server.address).await;
+        invoke(&mut *client, Read).await;
+        assert_eq!(client.broken().is_some(), is_broken, "{status}");
     }
 }
