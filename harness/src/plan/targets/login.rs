@@ -33,6 +33,10 @@ enum LoginValue {
 }
 
 impl LoginSpec {
+    pub(crate) fn has_password(&self) -> bool {
+        self.password.is_some()
+    }
+
     /// Looks up the parts that refer to a service.
     pub(crate) fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {

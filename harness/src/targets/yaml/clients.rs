@@ -8,11 +8,12 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
+use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Speaks};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
-use crate::plan::targets::{Description, NodeContext};
+use crate::plan::targets::{Description, LoginSpec, NodeContext};
 use crate::targets::templates::CLIENTS_DIRECTORY;
 
 macro_rules! files {
@@ -26,22 +27,34 @@ static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")
 });
 
+/// Without TLS, PyMySQL needs this extra to send a password to MySQL 8 or later. MariaDB does without.
+const PYMYSQL_WITH_RSA: &str = "'pymysql[rsa]'";
+
+fn runs_in_python(script: &str) -> bool {
+    Command::new("python3").args(["-c", script]).output().is_ok_and(|it| it.status.success())
+}
+
 impl BuiltIn {
     /// Whether it needs the Python clients even without a workload, for its checks or its setup.
     pub(super) fn runs_client(&self) -> bool {
         REFERENCE.is_match(&format!("{:?}", Description { client: None, ..self.description() }))
     }
 
-    /// Returns the package that its client needs, unless `python3` finds it.
+    /// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
-        self.driver.filter(|name| {
-            let module = name.trim_end_matches("-driver");
-            let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
-            !Command::new("python3")
-                .args(["-c", &script])
-                .output()
-                .is_ok_and(|it| it.status.success())
-        })
+        self.missing_package(self.name == "mysql")
+    }
+
+    fn missing_package(&self, needs_rsa: bool) -> Option<&'static str> {
+        let package = self.driver?;
+        let module = package.trim_end_matches("-driver");
+        let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
+        let is_present = runs_in_python(&script);
+        if package != "pymysql" {
+            return (!is_present).then_some(package);
+        }
+        let is_complete = is_present && (!needs_rsa || runs_in_python("import cryptography"));
+        (!is_complete).then_some(PYMYSQL_WITH_RSA)
     }
 }
 
@@ -52,7 +65,19 @@ impl Definition {
         let [python, file, ..] = &words[..] else { return None };
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
-        crate::targets::registry::built_in(target)?.missing_driver()
+        let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
+        crate::targets::registry::built_in(target)?
+            .missing_package(has_password && !self.runs_mariadb())
+    }
+
+    /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.
+    fn runs_mariadb(&self) -> bool {
+        self.by_role.iter().chain([&self.description]).any(|it| {
+            let path =
+                it.program.as_ref().and_then(|it| find_program(it.as_ref())?.canonicalize().ok());
+            let name = it.image.clone().or(path.map(|it| it.display().to_string()));
+            name.is_some_and(|it| it.contains("mariadb"))
+        })
     }
 
     /// Returns the client's account. An error stops only a run, because checking a history needs no password.

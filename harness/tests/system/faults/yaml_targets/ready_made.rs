@@ -73,9 +73,75 @@ fn a_missing_driver_is_named_before_a_server_starts() {
     let here = Workspace::new();
     let without_python =
         |line, code| expect(here.command(line).env("PATH", here.path("none")), code);
-    assert_has(&without_python("run mysql-serializable", 255).err, "pip install pymysql");
+    assert_has(&without_python("run mysql-serializable", 255).err, "pip install 'pymysql[rsa]'");
     assert_has(&without_python("targets", 0).out, "its client needs: pip install kazoo");
     assert_has(&without_python("targets mysql_client.py", 0).out, "import pymysql");
+}
+
+/// Prints each statement. Like PyMySQL without `cryptography`, it cannot send a password.
+const FAKE_PYMYSQL: &str = "
+import sys
+from unittest.mock import MagicMock
+constants, Error = MagicMock(), OSError
+def connect(password, **_):
+    if password: raise RuntimeError(\"'cryptography' package is required\")
+    connection = MagicMock()
+    connection.cursor().execute = lambda statement, *_: print(statement, file=sys.stderr) or 1
+    return connection
+";
+
+/// Returns a workspace with the MySQL client, a fake driver, and no `cryptography`.
+fn with_fake_pymysql() -> Workspace {
+    require::target(&["python3"]);
+    let here = Workspace::empty();
+    here.write("pymysql.py", FAKE_PYMYSQL);
+    here.write("cryptography.py", "raise ImportError");
+    for file in ["adapter.py", "mysql_client.py"] {
+        here.write(file, &here.schism(&format!("targets {file}"), 0).out);
+    }
+    here
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn mysql_with_a_password_needs_rsa_before_a_server_starts_but_mariadb_does_not() {
+    let here = with_fake_pymysql();
+    for (program, needs_rsa) in [("mysqld", true), ("mariadbd", false)] {
+        here.script(program, "exit 1");
+        let target = json!({ "like": "mysql", "program": here.path(program), "login": { "password": "made-up" } });
+        here.write(
+            "suite.yaml",
+            &json!({ "suite": "test", "cluster": { "nodes": 1, "target": target } }).to_string(),
+        );
+        let error =
+            expect(here.command("up suite.yaml -- true").env("PYTHONPATH", here.path("")), 255).err;
+        assert_eq!(error.contains("pip install 'pymysql[rsa]'"), needs_rsa, "{error}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_mysql_client_exits_instead_of_blaming_the_server_for_a_missing_module() {
+    let here = with_fake_pymysql();
+    let script = "import adapter, mysql_client, queue
+requests = queue.SimpleQueue()
+requests.put({'type': 'init', 'msg_id': 0, 'node': 'db:1', 'timeout_ms': 1, 'login': {'password': 'made-up'}})
+adapter.serve_connection(mysql_client.connect, requests)";
+    let output = expect(here.program("python3").args(["-c", script]), 1);
+    assert_has(&output.err, "pip install 'pymysql[rsa]'");
+    assert_eq!(output.out, "");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_mysql_client_is_serializable_only_in_transactional_workloads() {
+    let here = with_fake_pymysql();
+    for (kind, level) in [("add", "repeatable read"), ("txn", "serializable")] {
+        let script = format!(
+            "import mysql_client as it; it.connect('db', 1, 1).{kind}({{'type': '{kind}', 'key': 'k', 'value': 1, 'txn': []}})"
+        );
+        assert_has(&expect(here.program("python3").args(["-c", &script]), 0).err, level);
+    }
 }
 
 /// The isolated node gets many clients, because each write there blocks one.

@@ -4,7 +4,8 @@ A client subclasses `Client` and has one method for each request type that it su
 `read` or `txn`. For a request with a `datatype`, the method starts with that name:
 `counter_add`, `queue_enqueue`, `unique_ids_generate`. A method takes the request and returns the
 fields of the reply, or None. Any exception other than `Definite` makes the operation indeterminate,
-and `Corrupt` also makes the run invalid.
+and `Corrupt` also makes the run invalid. An `ImportError` or `NameError` is a failure of the client
+itself, and ends the run with an error.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from queue import SimpleQueue
-from typing import Any
+from typing import Any, NoReturn
 
 Message = dict[str, Any]
 
@@ -78,6 +79,12 @@ def driver(package: str) -> Iterator[None]:
         sys.exit(f"{error}; install it with: python3 -m pip install {package}")
 
 
+def give_up(error: Exception) -> NoReturn:
+    """Ends the client from any thread. An error reply would be blamed on the server."""
+    print(f"{type(error).__name__}: {error}", file=sys.stderr, flush=True)
+    os._exit(1)
+
+
 def reply(request: Message, fields: Message) -> None:
     message = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"], **fields}
     if "connection" not in request:
@@ -100,6 +107,8 @@ def invoke(client: Client, request: Message) -> Message:
         return {**error_fields(error.code, str(error)), "reconnect": not client.is_connected()}
     except Corrupt as error:
         return {**error_fields(INDETERMINATE, str(error)), "corrupt": True}
+    except (ImportError, NameError) as error:
+        give_up(error)
     except Exception as error:  # noqa: BLE001
         return error_fields(INDETERMINATE, f"{type(error).__name__}: {error}")
 
@@ -110,6 +119,8 @@ def serve_connection(connect: Connect, requests: SimpleQueue[Message]) -> None:
     host, port = init["node"].rsplit(":", 1)
     try:
         client = connect(host, int(port), init["timeout_ms"] / 1000)
+    except (ImportError, NameError) as error:
+        give_up(error)
     except Exception as error:  # noqa: BLE001
         reply(init, error_fields(UNAVAILABLE, f"{type(error).__name__}: {error}"))
         return

@@ -22,7 +22,9 @@ from adapter import (
     serve,
 )
 
-with driver("pymysql"):
+PACKAGE = "'pymysql[rsa]'"
+
+with driver(PACKAGE):
     import pymysql  # type: ignore[import-untyped, unused-ignore]
 
 # Galera also reports a failed certification with this error.
@@ -33,9 +35,9 @@ COLUMNS = "(id VARBINARY(255) PRIMARY KEY, number BIGINT, list TEXT, KEY (number
 SCHEMA = f"CREATE TABLE IF NOT EXISTS item {COLUMNS}"
 
 
-class MySql(Client):
-    def __init__(self, host: str, port: int, timeout: float, has_replicas: bool = False) -> None:
-        self.connection = pymysql.connect(
+def log_in(host: str, port: int, timeout: float) -> Any:
+    try:
+        return pymysql.connect(
             host=host,
             port=port,
             user=LOGIN.get("user", "schism"),
@@ -49,6 +51,16 @@ class MySql(Client):
             read_timeout=timeout,
             write_timeout=timeout,
         )
+    except RuntimeError as error:
+        # MySQL asks for RSA only if it has not cached the password, so perhaps only after a restart.
+        if "cryptography" not in str(error):
+            raise
+        raise ImportError(f"{error}; install it with: python3 -m pip install {PACKAGE}") from error
+
+
+class MySql(Client):
+    def __init__(self, host: str, port: int, timeout: float, has_replicas: bool = False) -> None:
+        self.connection = log_in(host, port, timeout)
         self.cursor = self.connection.cursor()
         self.isolation = ""
         self.is_replica = False
@@ -89,7 +101,9 @@ class MySql(Client):
     def transaction(self, request: Message) -> Iterator[None]:
         if self.is_replica and request["type"] != "read_replica":
             raise Definite("it is a replica")
-        isolation = request.get("isolation", "serializable").replace("-", " ")
+        # One statement on one row needs no more, and a multi-primary group refuses SERIALIZABLE.
+        default = "serializable" if request["type"] in ("txn", "transfer") else "repeatable-read"
+        isolation = request.get("isolation", default).replace("-", " ")
         is_commit_sent = False
         try:
             if isolation != self.isolation:
