@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use itertools::Itertools as _;
 use results::printable::one_line;
-use sandbox::disk::recording::{CrashPoint, CrashState, FileSystems, Loss, LossKind, Recording};
+use sandbox::disk::recording::{CrashPoint, CrashState, Loss, LossKind, Recording};
 
 use super::run::Run;
 use crate::Steps;
@@ -42,10 +42,10 @@ impl Crash<'_> {
         });
         let own = self.point.file_systems(self.losses)?;
         let earlier = first.map_or(Ok(own), |it| it.point.file_systems(it.losses))?;
-        let file_systems = own.max(earlier);
+        let file_systems = own.and(earlier);
         Ok(Cause {
             title: self.title(self.losses),
-            possible_on_ext4: file_systems != FileSystems::Posix,
+            possible_on_ext4: file_systems.is_possible_on_ext4(),
             file_systems: file_systems.names(),
             model: file_systems.description(),
             is_during_recovery: first.is_some() && self.is_during_recovery(),

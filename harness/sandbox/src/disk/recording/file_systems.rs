@@ -1,12 +1,15 @@
 //! Decides which real file systems can leave a crash state. The models allow more than each of them does.
 //!
-//! Source: Linux, `Documentation/admin-guide/ext4.rst` (`auto_da_alloc`), and the comparison with the kernel
+//! Source: Linux, `Documentation/admin-guide/ext4.rst` (`auto_da_alloc`), `fs/ext4/fsync.c`, and the comparison with the kernel
 //! that `docs/reference/disks.md` describes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::{CrashPoint, Effect, Id, Loss, LossKind, Model, Snapshot};
+use nix::libc::{S_IFDIR, S_IFMT};
+
+use super::{CrashPoint, CrashState, Effect, Id, Loss, LossKind, Model, Snapshot};
+use crate::disk::mounted::ROOT;
 
 /// Where a crash state can occur. The default is everywhere.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,10 +21,14 @@ pub enum FileSystems {
     ReplacedInPlace,
     /// A file has replaced another one by a rename, and is too short.
     ShortAfterRename,
+    /// A change of a name or a length is lost, although some directory was synced after it.
+    PastDirectorySync,
     /// An append has set the length of a file, and its last bytes are zeros.
     ZeroTail,
     /// A file has replaced another one by a rename, and has zeros in place of its data.
     ZerosAfterRename,
+    /// Both `PastDirectorySync`, and zeros that only ext4 leaves.
+    Mixed,
     /// Only with [`Model::append_holes`].
     TornNewBlock,
     /// Only under [`Model::posix`].
@@ -33,9 +40,25 @@ impl FileSystems {
     pub fn names(self) -> &'static [&'static str] {
         match self {
             FileSystems::Both | FileSystems::ReplacedInPlace => &["ext4", "xfs"],
-            FileSystems::ShortAfterRename => &["xfs"],
+            FileSystems::ShortAfterRename | FileSystems::PastDirectorySync => &["xfs"],
             FileSystems::ZeroTail | FileSystems::ZerosAfterRename => &["ext4"],
-            FileSystems::TornNewBlock | FileSystems::Posix => &[],
+            FileSystems::Mixed | FileSystems::TornNewBlock | FileSystems::Posix => &[],
+        }
+    }
+
+    /// Whether ext4 can leave the state with some mount options.
+    pub fn is_possible_on_ext4(self) -> bool {
+        !matches!(self, FileSystems::PastDirectorySync | FileSystems::Mixed | FileSystems::Posix)
+    }
+
+    /// Returns where a state can occur that has both traits.
+    #[must_use]
+    pub fn and(self, other: FileSystems) -> FileSystems {
+        match (self.min(other), self.max(other)) {
+            (FileSystems::PastDirectorySync, rarer) if rarer.names() == ["ext4"] => {
+                FileSystems::Mixed
+            }
+            (_, rarer) => rarer,
         }
     }
 
@@ -49,6 +72,12 @@ impl FileSystems {
             FileSystems::ShortAfterRename => {
                 "possible on XFS, and on ext4 with noauto_da_alloc. The default, auto_da_alloc, starts \
                  writing the file at the rename, but a crash soon afterwards can still leave zeros"
+            }
+            FileSystems::PastDirectorySync => {
+                "possible on XFS, but not on ext4, where the fsync of any directory commits the whole journal"
+            }
+            FileSystems::Mixed => {
+                "not possible on ext4 or XFS: one of its losses needs ext4, and another needs XFS"
             }
             FileSystems::ZeroTail => "possible on ext4; on XFS an append does not end in zeros",
             FileSystems::ZerosAfterRename => {
@@ -100,7 +129,35 @@ impl CrashPoint<'_> {
                 result = result.max(FileSystems::ReplacedInPlace);
             }
         }
+        if self.loses_past_directory_sync(&state) {
+            result = result.and(FileSystems::PastDirectorySync);
+        }
         Ok(result)
+    }
+
+    /// Whether `state` lacks a journal entry that ext4 has committed, with all others, for the fsync of a directory.
+    fn loses_past_directory_sync(&self, state: &CrashState) -> bool {
+        let operations = &self.recording.operations[..self.index];
+        let mut directories = BTreeSet::from([ROOT]);
+        let mut committed_end = 0;
+        for operation in operations {
+            match operation.effect {
+                Effect::Inode(id, ref attributes) if attributes.mode & S_IFMT == S_IFDIR => {
+                    directories.insert(id);
+                }
+                Effect::Sync { inode, end, has_failed: false, .. }
+                    if directories.contains(&inode) =>
+                {
+                    committed_end = committed_end.max(end);
+                }
+                _ => {}
+            }
+        }
+        state.lost.iter().any(|(&index, &kind)| {
+            let is_entry =
+                matches!(operations[index].effect, Effect::Names(_) | Effect::Resize { .. });
+            is_entry && kind != LossKind::Hole && operations[index].number < committed_end
+        })
     }
 
     /// Returns for each file the last rename so far by which it replaced another one.

@@ -463,3 +463,27 @@ fn a_write_is_torn_between_the_sectors_that_it_changes() {
         [0..u64::MAX, 2560..8192, 0..2560]
     );
 }
+
+#[test]
+fn only_xfs_loses_a_name_that_precedes_the_fsync_of_another_directory() {
+    let (scratch, mut tree) = disk();
+    let directory = scratch.path().join("recording");
+    let recorder = Recorder::create(RecorderOptions::new(directory.clone()), Box::new(|| 0));
+    tree.record_to(recorder.unwrap()).unwrap();
+    let below = find(&tree, "below").unwrap();
+    let mark = || tree.recorder.as_ref().unwrap().mark().unwrap();
+    create(&tree, below, "early");
+    let before_sync = mark();
+    tree.sync_directory(ROOT).unwrap();
+    create(&tree, below, "late");
+    let end = mark();
+    let recording = Recording::open(&directory).unwrap();
+    let names = |index, path| {
+        let creation = recording.operations.iter().position(|it| it.path() == path).unwrap();
+        let point = CrashPoint::at(&recording, Model::default(), index).unwrap();
+        point.file_systems(&[Loss::whole(creation)]).unwrap().names()
+    };
+    assert_eq!(names(before_sync, "below/early"), ["ext4", "xfs"]);
+    assert_eq!(names(end, "below/early"), ["xfs"]);
+    assert_eq!(names(end, "below/late"), ["ext4", "xfs"]);
+}
