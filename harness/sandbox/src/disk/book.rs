@@ -86,6 +86,9 @@ pub(super) struct Undo {
     pub(super) length: u64,
     /// The overwritten bytes, without zeros at the end.
     pub(super) old: Vec<u8>,
+    /// For a truncation, the data beyond holes that follow `old`, by offset.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) beyond_holes: Vec<(u64, Vec<u8>)>,
 }
 
 /// Kind of change of a file.
@@ -239,6 +242,7 @@ impl Undo {
             what: What::Write { offset: edge, bytes: bytes - head },
             length: self.length.max(edge),
             old: self.old.split_off(self.old.len().min(head as usize)),
+            beyond_holes: Vec::new(),
         })
     }
 }
@@ -298,7 +302,10 @@ mod tests {
 
     fn write(file: FileId) -> Entry {
         let what = What::Write { offset: 0, bytes: 10 };
-        Entry::Changed { file, undo: Undo { what, length: 100, old: vec![1; 10] } }
+        Entry::Changed {
+            file,
+            undo: Undo { what, length: 100, old: vec![1; 10], beyond_holes: Vec::new() },
+        }
     }
 
     #[test]

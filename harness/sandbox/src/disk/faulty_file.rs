@@ -7,11 +7,14 @@
 //! pages clean).
 
 use std::fmt::Debug;
+use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustix::fs::{SeekFrom, seek};
+use rustix::io::Errno;
 use vfs::VfsFile;
 
 use super::book::{Fate, FileId, Undo, What};
@@ -44,6 +47,8 @@ pub(super) struct FaultyFile<L> {
     file: Arc<dyn VfsFile>,
     /// Path under which the file was first opened.
     path: PathBuf,
+    /// Whether no other file ever gets that path, so that holes can be looked up through it.
+    owns_path: bool,
     /// Locked while the file changes, so that ledger and file see changes in the same order.
     extent: Mutex<Extent>,
     shared: Arc<Shared<L>>,
@@ -68,7 +73,39 @@ impl<L: Changes> FaultyFile<L> {
     ) -> io::Result<FaultyFile<L>> {
         let length = file.len()?;
         let extent = Mutex::new(Extent { length, content: length });
-        Ok(FaultyFile { id, file, path: path.to_owned(), extent, shared: Arc::clone(shared) })
+        Ok(FaultyFile {
+            id,
+            file,
+            path: path.to_owned(),
+            owns_path: false,
+            extent,
+            shared: Arc::clone(shared),
+        })
+    }
+
+    /// Declares that no other file ever gets its path. Its holes then cost neither memory nor time.
+    pub(super) fn owning_path(self) -> FaultyFile<L> {
+        FaultyFile { owns_path: true, ..self }
+    }
+
+    /// Returns the parts of `range` that may hold data. A short range is not searched for holes.
+    fn without_holes(&self, range: Range<u64>) -> io::Result<Vec<Range<u64>>> {
+        let is_searched = self.owns_path && range.end > range.start + ZEROS.len() as u64;
+        let Some(Ok(file)) = is_searched.then(|| File::open(&self.path)) else {
+            return Ok(vec![range]);
+        };
+        let mut parts = Vec::new();
+        let mut offset = range.start;
+        loop {
+            match seek(&file, SeekFrom::Data(offset)) {
+                Ok(start) if start < range.end => {
+                    offset = seek(&file, SeekFrom::Hole(start))?;
+                    parts.push(start..offset.min(range.end));
+                }
+                Ok(_) | Err(Errno::NXIO) => return Ok(parts),
+                Err(error) => return Err(error.into()),
+            }
+        }
     }
 
     pub(super) fn id(&self) -> FileId {
@@ -111,10 +148,14 @@ impl<L: Changes> FaultyFile<L> {
     /// Overwrites `range` with zeros, without extending the file, and shows each write to `observe`.
     pub(super) fn clear(&self, range: Range<u64>, observe: impl Fn(u64, &[u8])) -> io::Result<()> {
         let end = range.end.min(self.extent().content);
-        (range.start..end).step_by(ZEROS.len()).try_for_each(|offset| {
-            let zeros = &ZEROS[..ZEROS.len().min((end - offset) as usize)];
-            self.write(zeros, offset).map(|()| observe(offset, zeros))
-        })
+        for part in self.without_holes(range.start..end)? {
+            for offset in part.clone().step_by(ZEROS.len()) {
+                let zeros = &ZEROS[..ZEROS.len().min((part.end - offset) as usize)];
+                self.write(zeros, offset)?;
+                observe(offset, zeros);
+            }
+        }
+        Ok(())
     }
 
     /// Writes `bytes`, regardless of ordered faults.
@@ -126,7 +167,8 @@ impl<L: Changes> FaultyFile<L> {
         let end = offset + bytes.len() as u64;
         let old = self.old(*extent, offset, end)?;
         let what = What::Write { offset, bytes: bytes.len() as u64 };
-        self.shared.ledger.change(self.id, Undo { what, length: extent.length, old })?;
+        let undo = Undo { what, length: extent.length, old, beyond_holes: Vec::new() };
+        self.shared.ledger.change(self.id, undo)?;
         // Updated before the write, which may fail halfway.
         extent.content = extent.content.max(end);
         let written = self.file.write_at(bytes, offset);
@@ -156,8 +198,20 @@ impl<L: Changes> FaultyFile<L> {
         resize: impl FnOnce(&dyn VfsFile) -> io::Result<()>,
     ) -> io::Result<()> {
         let mut extent = self.extent();
-        let old = self.old(*extent, length, extent.length)?;
-        let undo = Undo { what: What::Length(length), length: extent.length, old };
+        let mut undo = Undo {
+            what: What::Length(length),
+            length: extent.length,
+            old: Vec::new(),
+            beyond_holes: Vec::new(),
+        };
+        for part in self.without_holes(length..extent.content)? {
+            let old = self.old(*extent, part.start, part.end)?;
+            if part.start == length {
+                undo.old = old;
+            } else {
+                undo.beyond_holes.push((part.start, old));
+            }
+        }
         self.shared.ledger.change(self.id, undo)?;
         let resized = resize(&*self.file);
         extent.length = self.file.len()?;

@@ -60,7 +60,10 @@ fn take_back(file: &File, undo: &Undo) -> io::Result<()> {
         }
         What::Length(length) => {
             file.set_len(undo.length)?;
-            file.write_all_at(old, length)
+            file.write_all_at(old, length)?;
+            undo.beyond_holes
+                .iter()
+                .try_for_each(|(offset, bytes)| file.write_all_at(bytes, *offset))
         }
     }
 }

@@ -295,7 +295,8 @@ impl Tree {
             return Ok(open);
         }
         let path = self.content(id);
-        let open = Arc::new(FaultyFile::new(id, SystemDisk.open(&path)?, &path, &self.shared)?);
+        let file = FaultyFile::new(id, SystemDisk.open(&path)?, &path, &self.shared)?;
+        let open = Arc::new(file.owning_path());
         state.open.insert(id, Arc::downgrade(&open));
         Ok(open)
     }

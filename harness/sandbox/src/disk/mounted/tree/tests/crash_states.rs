@@ -1,6 +1,7 @@
 //! Tests the set of states that power losses leave: none that Linux cannot leave, and all that
 //! servers must expect.
 
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::time::Duration;
 
 use nix::fcntl::FallocateFlags;
@@ -245,6 +246,29 @@ fn the_truncation_of_a_file_that_is_mostly_zeros_is_undone() {
     tree.truncate(&file, 5).unwrap();
     lose_power(&tree);
     assert!(fs::read(tree.content(file.id())).unwrap() == before);
+}
+
+#[test]
+fn the_holes_of_a_sparse_file_take_no_space_when_it_is_truncated_or_punched() {
+    const FAR: u64 = 1 << 28;
+    let offsets = [0, FAR, 2 * FAR];
+    let (_scratch, tree) = disk();
+    let file = create(&tree, ROOT, "f");
+    for offset in offsets {
+        write(&tree, &file, offset, b"ab");
+    }
+    tree.settle().unwrap();
+    let punch = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
+    tree.allocate(&file, FAR / 2, FAR, punch).unwrap();
+    tree.truncate(&file, 1).unwrap();
+    lose_power(&tree);
+    let restored = fs::File::open(tree.content(file.id())).unwrap();
+    assert!(restored.metadata().unwrap().blocks() * 512 < FAR / 8);
+    for offset in offsets {
+        let mut bytes = [0; 2];
+        restored.read_exact_at(&mut bytes, offset).unwrap();
+        assert_eq!(&bytes, b"ab", "at {offset}");
+    }
 }
 
 #[test]
