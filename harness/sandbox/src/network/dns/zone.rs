@@ -1,6 +1,7 @@
 //! The names that one container can resolve, and the replies to its queries.
 
 use std::net::Ipv4Addr;
+use std::ops::Range;
 
 use itertools::Itertools as _;
 use rand::rngs::ChaCha8Rng;
@@ -10,6 +11,10 @@ use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, RCODE, ResourceRecord, 
 
 /// As in Docker.
 const TTL_SECONDS: u32 = 600;
+const HEADER_BYTES: usize = 12;
+/// The counts in the header of a query without records.
+const ONE_QUESTION: [u8; 8] = [0, 1, 0, 0, 0, 0, 0, 0];
+const TXT_IN: [u8; 4] = [0, 16, 0, 1];
 
 /// The containers that share a network with one container, including itself.
 pub(crate) struct Zone(Vec<Host>);
@@ -64,7 +69,15 @@ impl Zone {
         is_running: &dyn Fn(Ipv4Addr) -> bool,
         random: &mut ChaCha8Rng,
     ) -> Option<Vec<u8>> {
-        let query = Packet::parse(query).ok().filter(|it| !it.has_flags(PacketFlag::RESPONSE))?;
+        let kind = type_and_class(query)?;
+        let original = query.get(kind.clone())?;
+        let mut known = query[..kind.end].to_vec();
+        known[4..HEADER_BYTES].copy_from_slice(&ONE_QUESTION);
+        // The parser refuses rare types and classes. They get the empty reply of a `TXT` query.
+        if Packet::parse(&known).is_err() {
+            known[kind.clone()].copy_from_slice(&TXT_IN);
+        }
+        let query = Packet::parse(&known).ok().filter(|it| !it.has_flags(PacketFlag::RESPONSE))?;
         let question = query.questions.first()?;
         let name = question.qname.to_string();
         let mut reply = Packet::new_reply(query.id());
@@ -93,14 +106,24 @@ impl Zone {
         }
         reply.answers.shuffle(random);
         loop {
-            let bytes = reply.build_bytes_vec_compressed().ok()?;
+            let mut bytes = reply.build_bytes_vec_compressed().ok()?;
             if bytes.len() <= bytes_max {
+                bytes.get_mut(kind)?.copy_from_slice(original);
                 return Some(bytes);
             }
             reply.answers.pop()?;
             reply.set_flags(PacketFlag::TRUNCATION);
         }
     }
+}
+
+/// Returns where the first question has its type and class. Its name cannot be compressed, because none precedes it.
+fn type_and_class(message: &[u8]) -> Option<Range<usize>> {
+    let mut label = HEADER_BYTES;
+    while *message.get(label)? != 0 {
+        label += 1 + usize::from(message[label]);
+    }
+    Some(label + 1..label + 1 + TXT_IN.len())
 }
 
 #[cfg(test)]
@@ -143,6 +166,21 @@ mod tests {
             ("3.0.0.10.in-addr.arpa", TYPE::PTR, "NoError my_api-2"),
         ] {
             assert_eq!(ask(zone, name, kind), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_query_of_any_type_gets_a_reply_with_its_own_question() {
+        let zone = Zone::parse("10.0.0.2 db");
+        let answer = |query: &[u8]| zone.reply(query, 512, &|_| true, &mut Seed(1).stream("dns"));
+        for kind in [39_u16, 44, 52, 99, 256, 65_000] {
+            for (name, code) in [(b"\x02db\0", 0), (b"\x02no\0", 3)] {
+                let query =
+                    [&[0, 7, 1, 0][..], &ONE_QUESTION, name, &kind.to_be_bytes(), &[0, 1]].concat();
+                let reply = answer(&query).unwrap();
+                assert_eq!((reply[3] & 0xF, &reply[4..]), (code, &query[4..]), "type {kind}");
+                assert!((0..query.len()).all(|length| answer(&query[..length]).is_none()));
+            }
         }
     }
 
