@@ -158,6 +158,7 @@ runs:
       env:
         RESULTS: ${{ steps.names.outputs.results }}
         UPLOAD: ${{ steps.names.outputs.upload }}
+        ARTIFACT: ${{ steps.names.outputs.artifact }}
         INCLUDE_ALL: ${{ inputs.include-secrets }}
       run: bash "$GITHUB_ACTION_PATH/stage.sh"
 

@@ -36,14 +36,15 @@ command=${SCHISM_INPUT_COMMAND:-run}
 if [ "$command" = merge ]; then
     shards=$SCHISM_INPUT_NAME-shards
     read -r -d '' -a parts <<<"${SCHISM_INPUT_PARTS:-}" || true
-    # The only artifact of a download gets no directory with its name.
-    if [ "${#parts[@]}" = 1 ] && [ -f "$shards/batch.json" ]; then parts=(); fi
+    # The only artifact of a download gets no directory with its name, so `stage.sh` has stored that in it.
+    only=
+    if [ -f "$shards/artifact-name" ]; then only=$(<"$shards/artifact-name"); fi
     directories=("$shards")
     for part in "${parts[@]}"; do
         if [ "$part" = run ]; then infix=; else infix=.$part; fi
         found=("$shards"/*-of-+([0-9])"$infix".attempt-*)
         # The merge reports a directory that does not exist as a missing result.
-        [ -d "${found[0]}" ] || directories+=("$shards/$part")
+        [[ -d ${found[0]} || $only == *-of-+([0-9])"$infix".attempt-* ]] || directories+=("$shards/$part")
     done
     exec schism merge "${arguments[@]}" "${options[@]}" -- "${directories[@]}"
 fi

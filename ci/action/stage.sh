@@ -10,12 +10,15 @@ record_problem() {
 
 # Data directories of nodes are large, and no artifact can hold a name with one of these characters.
 copy() (
-    mkdir -p "$UPLOAD" && cd "$RESULTS" &&
+    cd "$RESULTS" &&
         find . -regextype posix-extended \( \
             -name $'*[":<>|*?\r\n]*' -o -regex '\./(crash-points|explore)/scratch[^/]*' -o \
             -regex '\./.+/(volumes|nodes/[^/]+/[^/]+)' ! -name '*.log' ! -regex '\./.+/(cause-[0-9]+/data|recording)/.*' \
             \) -prune -o -type f -exec cp --parents -t "$UPLOAD" {} +
 )
+
+mkdir -p "$UPLOAD"
+printf '%s\n' "${ARTIFACT:-}" >"$UPLOAD/artifact-name"
 
 # A command that was killed has not withheld its secrets.
 options=()

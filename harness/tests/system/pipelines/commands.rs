@@ -171,3 +171,33 @@ fn an_artifact_has_recordings_captures_and_outputs_but_no_secrets_or_data_of_nod
     let valid = project("harness/tests/compat/batch-format-2");
     assert_has(&expect(here.command("merge lost").arg(valid), 255).out, "absent was not written");
 }
+
+#[test]
+fn an_only_artifact_counts_for_its_own_part_and_for_no_other() {
+    let here = Workspace::empty();
+    here.write("history.edn", "{:process 0, :type :invoke, :f :write, :value 1}\n{:process 0, :type :ok, :f :write, :value 1}
+        {:process 0, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}");
+    here.schism("check history.edn --results out", 0);
+    let programs = Path::new(SCHISM).parent().unwrap().display();
+    let script = |name: &str, variables: &[(&str, &str)], code| {
+        let mut bash = here.program("bash");
+        bash.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
+        expect(bash.arg(project("ci/action").join(name)).envs(variables.iter().copied()), code)
+    };
+    let upload = here.path("schism-shards").display().to_string();
+    let artifact = "schism.shard-1-of-1.check.attempt-1";
+    let staged =
+        [("RESULTS", "out"), ("UPLOAD", &upload), ("ARTIFACT", artifact), ("INCLUDE_ALL", "false")];
+    script("stage.sh", &staged, 0);
+    for (parts, code) in [("check", 0), ("crash-points", 255), ("run", 255)] {
+        let inputs = [
+            ("SCHISM_INPUT_COMMAND", "merge"),
+            ("SCHISM_INPUT_NAME", "schism"),
+            ("SCHISM_INPUT_PARTS", parts),
+            ("SCHISM_INPUT_RESULTS", parts),
+            ("SCHISM_INPUT_SUITES", ""),
+            ("SCHISM_INPUT_ARGUMENTS", ""),
+        ];
+        script("run.sh", &inputs, code);
+    }
+}

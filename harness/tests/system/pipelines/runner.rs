@@ -139,8 +139,9 @@ impl Job<'_> {
             }
             "actions/upload-artifact" => self.upload(&with["name"], &with["path"]),
             "actions/download-artifact" => {
+                // As on GitHub, an only artifact gets no directory of its own.
                 self.copy(
-                    r#"mkdir "$2" && cp -r artifacts/$1 "$2""#,
+                    r#"to=$2; set -- artifacts/$1; [ $# = 1 ] && set -- "$1/."; mkdir "$to" && cp -r "$@" "$to""#,
                     &[&with["pattern"], &with["path"]],
                 );
             }
