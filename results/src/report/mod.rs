@@ -1,6 +1,7 @@
 //! The report formats of a single run.
 
 pub(crate) mod annotation;
+mod anomaly_text;
 mod diagnostics;
 pub(crate) mod evidence;
 mod evidence_phrases;

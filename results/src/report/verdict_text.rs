@@ -19,35 +19,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::Path;
 
-use checker::{Anomaly, FaultWindow, Finding, Reason, Verdict};
+use checker::{FaultWindow, Finding, Reason, Verdict};
 
-use crate::counterexample::anomalies::{Found, ON_A_TERMINAL, Selection};
+use crate::counterexample::anomalies::{ON_A_TERMINAL, Selection};
 use crate::counterexample::context::KeyContext;
-use crate::counterexample::cycle::{self, Cycle, Edge};
 use crate::counterexample::levels::LevelTable;
-use crate::counterexample::witness::{Layout, Row};
 use crate::known;
+use crate::report::anomaly_text::{IN_MEMORY, anomaly_text, context_text, paragraph};
 use crate::report::normalized::is_passed_self_check;
 use crate::report::scope::Scope;
 use crate::run::load;
 use crate::run::summary::Summary;
-use crate::text::columns::align_columns;
-use crate::text::plain::{Style, fill, replace_control_characters, shorten};
+use crate::text::plain::{Style, replace_control_characters};
 use crate::text::{quantity, wording};
-
-const IN_MEMORY: &str = "writing to a string cannot fail";
 
 /// Where further anomalies are, without a run directory.
 pub(crate) const AS_JSON: &str = "the findings as JSON";
 
 /// Checkers whose result is their figures, and not their verdict.
 pub(super) const MEASUREMENTS: [&str; 3] = ["service", "staleness", "starvation"];
-
-/// Largest number of characters of a summary or an explanation.
-const PARAGRAPH_CHARS: usize = 8_000;
-
-/// Smallest number of columns to which a transaction is wrapped to make room for the bars.
-const NARROWEST_TRANSACTION: usize = 24;
 
 /// Renders the result of a run for a terminal. `report_path` is the path of the HTML report, which the text names.
 pub fn verdict_text(
@@ -261,10 +251,6 @@ pub fn remedies_text(reasons: impl IntoIterator<Item = Reason>, style: Style) ->
 }
 
 /// Returns a text of a checker, printable and of limited length.
-fn paragraph(text: &str) -> String {
-    replace_control_characters(&shorten(text, PARAGRAPH_CHARS))
-}
-
 fn numbers(summary: &Summary, style: Style) -> String {
     let run = &summary.run;
     let nodes = quantity::counted(run.nodes.len() as u64, "node");
@@ -302,102 +288,4 @@ fn one_line_each(findings: &[Finding], style: Style) -> String {
         text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict, &verdict), 1));
     }
     text
-}
-
-fn anomaly_text(found: &Found<'_>, faults: &[FaultWindow], place: &str, style: Style) -> String {
-    let anomaly = found.anomaly;
-    let name = style.bold(&replace_control_characters(&wording::anomaly(anomaly)));
-    let by =
-        style.dim(&format!("by {}", replace_control_characters(&wording::checkers(&found.by))));
-    let because = match Cycle::of(anomaly) {
-        Some(cycle) => edges_text(&cycle, &cycle::conclusion(anomaly, faults), place, style),
-        None => style.wrap("  ", &paragraph(&wording::because(anomaly, faults))),
-    };
-    format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
-}
-
-fn context_text(context: &KeyContext, style: Style) -> String {
-    let mut text = "\n".to_owned();
-    if let Some(table) = context.table() {
-        writeln!(text, "  {}\n", style.bold(&context.heading())).expect(IN_MEMORY);
-        for line in table.text().lines() {
-            writeln!(text, "  {line}").expect(IN_MEMORY);
-        }
-        text.push('\n');
-    }
-    text + &style.wrap("  ", &paragraph(&context.explanation()))
-}
-
-/// Renders a line for each edge of a cycle, and then `conclusion`.
-fn edges_text(cycle: &Cycle<'_>, conclusion: &str, place: &str, style: Style) -> String {
-    let mut text = style.wrap("  ", cycle::INTRODUCTION);
-    let widest = cycle.listed().iter().map(|edge| edge.arrow.chars().count()).max().unwrap_or(0);
-    for Edge { arrow, dependency, .. } in cycle.listed() {
-        let because = paragraph(&dependency.because);
-        let line = style.wrap(&format!("    {arrow:widest$}  "), &because);
-        text.push_str(&line.replacen(arrow, &style.bold(arrow), 1));
-    }
-    text.extend(cycle.left_out(place).map(|more| style.wrap("    ", &more)));
-    if !conclusion.is_empty() {
-        text.push('\n');
-        text.push_str(&style.wrap("  ", &paragraph(conclusion)));
-    }
-    text
-}
-
-/// Renders the witness as a table followed by an empty line. Returns an empty text if there is no witness.
-fn witness_text(anomaly: &Anomaly, place: &str, style: Style) -> String {
-    if anomaly.witness.is_empty() {
-        return String::new();
-    }
-    let layout = Layout::of(anomaly);
-    let [began, ended] = ["began", "ended"].map(|event| format!("{event}, {}", layout.unit()));
-    let heads = ["", "process", "node", "operation", &began, &ended, "real time"];
-    let mut rows = vec![heads.map(str::to_owned)];
-    for row in &layout.rows {
-        let [name, process, node, operation, began, ended] =
-            row.cells().map(|cell| replace_control_characters(&cell));
-        rows.push([name, process, node, operation, began, ended, row.bar(layout.ranks)]);
-    }
-    if layout.rows.iter().any(|row| row.words().is_some()) {
-        rows = with_wrapped_transactions(rows, &layout, style.columns());
-    }
-    let mut text = align_columns("  ", &rows, 0..0);
-    if layout.left_out > 0 {
-        let more = quantity::counted(layout.left_out as u64, "operation");
-        writeln!(text, "  … and {more} more, in {place}").expect(IN_MEMORY);
-    }
-    text.push('\n');
-    text
-}
-
-/// Continues long transactions in further rows, so that the table fits `columns`. If the bars leave too little room
-/// for that, they are dropped: the times say the same. `rows` are the head and a row for each row of `layout`.
-fn with_wrapped_transactions(
-    mut rows: Vec<[String; 7]>,
-    layout: &Layout<'_>,
-    columns: usize,
-) -> Vec<[String; 7]> {
-    const OPERATION: usize = 3;
-    const BAR: usize = 6;
-    let width =
-        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let others: usize = (0..BAR).filter(|it| *it != OPERATION).map(|it| width(it) + 2).sum();
-    let mut room = columns.saturating_sub(2 + others);
-    let words = layout.rows.iter().filter_map(Row::words).flatten();
-    let longest_word = words.map(|word| word.chars().count()).max().unwrap_or(0);
-    let needed = width(OPERATION).min(NARROWEST_TRANSACTION).max(longest_word);
-    match room.checked_sub(width(BAR) + 2) {
-        Some(rest) if rest >= needed => room = rest,
-        _ => rows.iter_mut().for_each(|row| row[BAR].clear()),
-    }
-    let mut wrapped = vec![rows.remove(0)];
-    for (mut cells, row) in rows.into_iter().zip(&layout.rows) {
-        let lines = row.words().map_or_else(|| vec![cells[OPERATION].clone()], |it| fill(it, room));
-        for line in lines {
-            cells[OPERATION] = replace_control_characters(&line);
-            wrapped.push(std::mem::take(&mut cells));
-        }
-    }
-    wrapped
 }
