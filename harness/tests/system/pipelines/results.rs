@@ -188,4 +188,5 @@ fn records_of_each_format_merge() {
     merge("merge --fail-on-not-checked", "f65f71c/batch", 2);
     assert_has(&merge("merge", "bc3ef6f/results", 1), "stale read");
     assert_has(&merge("merge", "batch-format-2", 0), "2 cases: 1 known, 1 valid");
+    assert_has(&merge("merge", "batch-format-3", 0), "1 case: 1 passed");
 }
