@@ -142,13 +142,13 @@ impl Links {
     /// Partitions exactly the `fenced` nodes from `all` others. Their clients still reach them, and the fences
     /// among further nodes remain.
     pub(crate) fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
-        let mut fences = Grudge::isolate_each(fenced, all);
+        let mut grudge = Grudge::isolate_each(fenced, all);
         for (from, to) in self.faults.cuts.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
             if !all.iter().any(|it| it == from) {
-                fences = fences.union(&Grudge::one_way(&[from.to_owned()], &[to.to_owned()]));
+                grudge = grudge.union(&Grudge::one_way(&[from.to_owned()], &[to.to_owned()]));
             }
         }
-        self.partition(FENCE, &fences)
+        self.partition(FENCE, &grudge)
     }
 
     /// Partitions each of `nodes` from all others of them. Without any, this ends that partition.

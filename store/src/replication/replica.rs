@@ -1,4 +1,4 @@
-//! The records that this node holds as a primary, stored in an [`Engine`].
+//! The records that this node holds as a primary, stored in the storage engine.
 //!
 //! A write joins the incoming record with the stored one, and completes only when the result is
 //! durable. Two writes to one key must not read the same old record, but the second should not wait

@@ -170,7 +170,9 @@ impl Reporter {
             cases.insert(0, run);
         }
         let status = cases[0].status;
-        cases.into_iter().for_each(|case| self.add(case));
+        for case in cases {
+            self.add(case);
+        }
         Some(status)
     }
 
@@ -196,7 +198,7 @@ impl Reporter {
         match (&self.run_report, &report.runs[..]) {
             (_, []) if ended.is_err() => {}
             (Some(markdown), [_] | [_, Run { status: Status::Passed, .. }]) if !is_overruled => {
-                github::publish_run(&report, markdown)
+                github::publish_run(&report, markdown);
             }
             _ => github::publish_result(&report),
         }

@@ -206,8 +206,8 @@ impl Target for Definition {
 
     fn check_prerequisites(&self) -> Result<()> {
         self.login().map_err(anyhow::Error::msg)?;
-        let bases = self.role_bases.iter().flatten().filter(|it| it.runs_client());
-        let missing = bases.filter_map(BuiltIn::missing_driver).next();
+        let mut bases = self.role_bases.iter().flatten().filter(|it| it.runs_client());
+        let missing = bases.find_map(BuiltIn::missing_driver);
         let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
         anyhow::bail!("the client needs python3 with {package}: pip install {package}")
     }

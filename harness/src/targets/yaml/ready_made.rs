@@ -81,11 +81,11 @@ pub(super) fn assign_clients(
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
         bases[index].map(|it| it.description()).unwrap_or_default();
     let inherited = Description {
-        client,
-        operations,
         replicas,
         isolated_reads,
         repair,
+        client,
+        operations,
         ..Description::default()
     };
     *target = target.over(inherited);

@@ -40,9 +40,7 @@ fn run(workspace: &Workspace, cluster: &Value, without: &str, script: &[&str]) {
     workspace.write("suite.yaml", &suite.to_string());
     let mut command = workspace.command(&format!("up suite.yaml --without {without} -- python3"));
     command.args(script).env("SCHISM", SCHISM).env("SCHISM_SOCKETS", workspace.path("sockets"));
-    let output = expect(&mut command, 0).out;
-    assert_has(&output, " cases passed");
-    print!("{output}");
+    assert_has(&expect(&mut command, 0).out, " cases passed");
 }
 
 #[test]
