@@ -128,3 +128,31 @@ fn targets_that_cannot_share_a_cluster_are_refused() {
         assert_has(&workspace.schism("run wrong.yaml --plan-only", 254).err, error);
     }
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_replica_of_postgres_copies_again_if_the_primary_loses_power_meanwhile() {
+    require::target(&["postgres", "psql"]);
+    require::fuse();
+    let workspace = workspace();
+    workspace.write("two.yaml", "suite: two\ncluster: { nodes: 2, target: postgres }\n");
+    let script = "
+        ctl wipe n2
+        ctl heal --no-wait
+        ctl await log 'checkpoint complete' nodes=n1
+        ctl power-loss n1
+        ctl heal power-loss
+        ctl await convergence";
+    up(&workspace, "two.yaml --without clock", script, 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_exit_of_a_sentinel_is_a_crash_of_its_node() {
+    require::target(&["redis-server", "redis-cli"]);
+    let script = "
+        redis-cli -h n2 -p 26379 shutdown
+        eventually prints 'n2 .*crashed' ctl status";
+    let output = up(&workspace(), "redis --without clock,disk", script, 0);
+    assert_has(&output, "the Sentinel has exited with code 0");
+}

@@ -36,6 +36,8 @@ files:
       sleep 0.2
     done
     leader=$(cat {{home|quote}}/leader)
+    # By default, a copy from a primary that has lost power waits two hours. A partition may last two minutes.
+    keepalives="keepalives_idle=1 keepalives_interval=1 keepalives_count=120"
     chmod 700 "$data"
     if [ "$leader" = '{{ip}}' ]; then
       if [ ! -e "$data/ready" ]; then
@@ -56,14 +58,14 @@ files:
     elif [ "$(cat "$data/follows" 2>/dev/null)" != "$leader" ]; then
       # What it has written since it lost the others is not in their history.
       until rm -rf "$data"/* && "$bin/pg_basebackup" --pgdata="$data" --host="$leader" --port={{port}} \
-        --username=schism --checkpoint=fast --write-recovery-conf; do sleep 0.2; done
+        --dbname="$keepalives" --username=schism --checkpoint=fast --write-recovery-conf; do sleep 0.2; done
       echo "$leader" > "$data/follows"
       sync "$data/follows"
     fi
     # A crash during a start can leave this file empty or full of zeros, and PostgreSQL then refuses to start.
     grep -qs '[0-9]' "$data/postmaster.pid" || rm -f "$data/postmaster.pid"
     exec "$bin/postgres" -D "$data" -c config_file={{home|quote}}/postgresql.conf \
-      -c primary_conninfo="host=$leader port={{port}} user=schism application_name={{node}}"
+      -c primary_conninfo="host=$leader port={{port}} user=schism application_name={{node}} $keepalives"
   promote.sh: |
     # If it follows the same node again, its own history must be dropped.
     rm -f {{data|quote}}/follows

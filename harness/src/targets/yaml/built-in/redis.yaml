@@ -31,11 +31,14 @@ files:
     {% for m in members %}{% if not loop.first %}sentinel known-replica main {{m.ip}} {{port}}
     {% endif %}{% if m.node != node %}sentinel known-sentinel main {{m.ip}} 26379 00000000000000000000000000000000000000{{loop.index + 10}}
     {% endif %}{% endfor %}
-# Both write what they learn of each other into their files, and start with that again.
+# Both write what they learn of each other into their files, and start with that again. The server ends with its
+# Sentinel, whose crash would otherwise go unnoticed.
 start:
   - sh
   - -c
-  - "{{program|quote}} {{home|quote}}/sentinel.conf --sentinel & exec {{program|quote}} {{home|quote}}/redis.conf"
+  - |
+    ({{program|quote}} {{home|quote}}/sentinel.conf --sentinel; echo "the Sentinel has exited with code $?"; kill -9 $$) &
+    exec {{program|quote}} {{home|quote}}/redis.conf
 stop-signal: SIGTERM
 stop-timeout: 1m
 client: redis
