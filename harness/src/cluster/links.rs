@@ -186,7 +186,7 @@ impl Links {
             return Ok(HeldPackets { queued: held.map(|(_, chunks)| chunks).sum(), ..total });
         }
         for (_, link) in self.carried().iter().filter(|((from, to), _)| links.cuts(from, to)) {
-            total.queued += link.packets;
+            total.queued += link.packets - link.lost;
             total.dropped += link.overflowed + link.cut + link.lost;
         }
         Ok(total)

@@ -115,7 +115,7 @@ impl Fault for Impair {
         evidence: "packets lost, duplicated, reordered, corrupted and throttled, and their mean delay",
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
     };
-    const NODES: &str = "Impairs all links of some of these. With `links`, as for `partition`.";
+    const NODES: &str = "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.";
     const TAGS: &[Tag] = &[Tag::NeedsOneMachine];
     const OFFERS: &[Offer] = &[
         (

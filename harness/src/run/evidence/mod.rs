@@ -15,13 +15,17 @@ pub(crate) mod draws;
 pub(crate) mod service_log;
 pub(crate) mod workload_history;
 
+use std::collections::BTreeSet;
+
 use checker::notes::{CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided, Verdict};
 use itertools::Itertools as _;
+use sandbox::network::fabric::CLIENTS;
 use workloads::{OperationKind, Speaks, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
+use crate::plan::fault::{AnyFault as _, FaultAct as _, Tag};
 use crate::run::clients::local_reads;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
@@ -44,6 +48,7 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
         recorded,
         stray_key(plan, history).map(|it| Reason::StrayKey.because(it)),
         unreached_node(plan, history).map(|it| Reason::UnreachedNode.because(it)),
+        missed_clients(plan, history).map(|it| Reason::FaultWithoutEffect.because(it)),
         local_reads::unchecked_workload(plan, history).map(|it| Reason::NoLocalReads.because(it)),
     ];
     findings.extend(gaps.iter().flatten().map(|it| Finding::unknown("activity", it)));
@@ -185,6 +190,40 @@ fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
         "{node} was not tested: the `init` of its clients never succeeded. If it serves no clients, \
          leave it out of `placement`"
     ))
+}
+
+/// Names an entry whose faults of client links met only the harness's own checks, which use these links too.
+fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
+    // Such clients may send to other nodes than the history names.
+    let may_route = matches!(
+        plan.suite.cluster.database().protocol(),
+        None | Some(Speaks::Command(_) | Speaks::RedisCluster)
+    );
+    let used: BTreeSet<_> = history
+        .operations()
+        .iter()
+        .filter(|it| it.is_coordinated())
+        .filter_map(|it| it.node.as_ref())
+        .collect();
+    if may_route || used.is_empty() {
+        return None;
+    }
+    let windows = history.faults();
+    let of_clients = plan
+        .faults
+        .iter()
+        .filter(|it| it.act.has(Tag::BlocksClients) && it.act.scenario().is_none());
+    of_clients.map(|it| it.spec as u64).unique().find_map(|entry| {
+        let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.bit);
+        let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();
+        let kind = &faults().next()?.kind;
+        nodes().all(|it| !used.contains(it)).then(|| {
+            format!(
+                "{kind} acted on the clients of {}, but no workload has any there",
+                nodes().join(", ")
+            )
+        })
+    })
 }
 
 #[cfg(test)]

@@ -112,3 +112,19 @@ fn a_recorded_gap_keeps_its_reason_and_one_of_an_earlier_release_is_unnamed() {
         assert!(assess(&plan, &history).contains(&expected), "{reason}");
     }
 }
+
+#[test]
+fn a_fault_of_client_links_must_be_at_a_node_that_a_workload_uses() {
+    let suite = SUITE.replace("nodes: 1", "nodes: 2").replace("kill: {", "reset: { clients: true,");
+    let plan = Plan::resolve(Suite::parse("suite.yaml", &suite).unwrap(), 1);
+    let is_missed = |node: &str| {
+        let fault = json!({"fault": 1, "kind": "reset", "entry": 0, "nodes": [node], "bit": true});
+        let events = [
+            json!({"time": 1, "process": 0, "type": "invoke", "f": "read", "key": "register:0", "node": "n1"}),
+            json!({"time": 2, "process": "nemesis", "type": "info", "f": "end", "value": fault}),
+        ];
+        missed_clients(&plan, &History::parse(events.iter().join("\n").as_bytes()).unwrap())
+            .is_some()
+    };
+    assert_eq!(["n1", "n2"].map(is_missed), [false, true]);
+}

@@ -12,6 +12,9 @@ use super::fate::{Fate, Line, Passage};
 use super::tap::Tap;
 use crate::network::impairment::Impairment;
 
+/// Two packets that are sent together wait for each other at any rate, but not this long.
+const THROTTLED_MIN: Duration = Duration::from_millis(1);
+
 /// What the detour did with the packets of a directed pair of nodes since the fabric was built.
 ///
 /// Except for packets that are still delayed or have outlasted their impairment, `packets + duplicated == lost + overflowed + cut +
@@ -39,7 +42,7 @@ pub struct Carried {
     pub overflowed: u64,
     /// Copies that were still delayed when their pair was cut.
     pub cut: u64,
-    /// Packets that waited for earlier ones because of a limited rate.
+    /// Packets that waited over a millisecond for earlier ones because of a limited rate.
     #[serde(default)]
     pub throttled: u64,
 }
@@ -100,7 +103,7 @@ impl Link {
     pub(super) fn arrive(&mut self, now: Duration, bytes: usize) -> impl Iterator<Item = Passage> {
         let carried = &mut self.carried;
         carried.packets += 1;
-        carried.throttled += u64::from(self.line.is_busy(now));
+        carried.throttled += u64::from(self.line.is_busy(now + THROTTLED_MIN));
         let fate = self.line.decide(&self.impairment, &mut self.route.random, now, bytes);
         let copies = match fate {
             Fate::Passes(first, second) => [Some(first), second],
@@ -201,7 +204,8 @@ mod tests {
     #[test]
     fn only_packets_that_exceed_the_rate_count_as_throttled() {
         let mut link = link(Impairment { rate: Some(100_000_000), ..Impairment::default() });
-        for micros in [0, 1000, 2000, 2001, 2002] {
+        // A packet takes 120 µs, so the tenth of a burst is the first to wait a millisecond.
+        for micros in [0, 1, 2].into_iter().chain([2000; 11]) {
             assert_eq!(link.arrive(Duration::from_micros(micros), 1500).count(), 1);
         }
         assert_eq!(link.carried().throttled, 2);

@@ -18,6 +18,8 @@ const PACKET_BITS_MIN: u64 = 66 * 8;
 /// Above this rate in bits per second, sending the shortest packet takes less time than its detour. A limit then shows
 /// only in packets that exceed it.
 const SLOW_RATE_MAX: u64 = 10_000_000;
+/// The least number of affected packets that a fault must lead one to expect.
+const EXPECTED_MIN: f64 = 0.01;
 /// If so many events are expected, the probability that none occurs is one in half a billion.
 const SURE: f64 = 20.0;
 
@@ -110,7 +112,10 @@ fn has_shown(how: &Impairment, sum: &Carried) -> bool {
         (how.reorder, sum.overtaken),
         (how.corrupt, sum.corrupted),
     ];
-    let came = asked.into_iter().any(|(share, count)| share > 0.0 && count > 0);
+    // A count that this fault can hardly explain belongs to one that overlaps it.
+    let came = asked.into_iter().any(|(share, count)| {
+        count > 0 && share * sum.packets.max(sum.delivered) as f64 >= EXPECTED_MIN
+    });
     (was_late || was_slow || came) && !lacks(how, sum)
 }
 
@@ -176,6 +181,13 @@ mod tests {
             Carried { packets: 100, delivered: 100, delay_us: 100 * 60, ..Carried::default() };
         assert!(!has_shown(&how, &light));
         assert!(has_shown(&how, &Carried { throttled: 30, ..light }));
+    }
+
+    #[test]
+    fn the_losses_of_an_overlapping_fault_are_no_evidence() {
+        let sum = Carried { packets: 100, lost: 50, delivered: 50, ..Carried::default() };
+        let shows = |loss| has_shown(&Impairment { loss, ..Impairment::default() }, &sum);
+        assert_eq!([0.5, 1e-9].map(shows), [true, false]);
     }
 
     #[test]
