@@ -89,13 +89,26 @@ async fn resolve(endpoint: &str, server: SocketAddr) -> Option<SocketAddr> {
     }
 }
 
-/// After a destination has refused a connection: returns the client's failure if the `server` that has named it also
-/// announces a port for itself on which it was not reached. Such ports are those of a port mapping.
-pub(super) async fn refuse_mapped_ports(
+/// After a `destination` has refused a connection: returns the client's failure if the address may be meant for
+/// clients outside the cluster's network. That is so for a loopback address, and if the `server` that has named it also
+/// announces a port for itself on which it was not reached, or does not tell.
+pub(super) async fn refuse_outside_address(
+    destination: SocketAddr,
     server: SocketAddr,
     connection: &mut Connection,
 ) -> Option<BrokenClient> {
-    let nodes = ask(connection, &["CLUSTER", "NODES"]).await.ok()?;
+    let nodes = ask(connection, &["CLUSTER", "NODES"]).await.ok();
+    let is_loopback = destination.ip().is_loopback() && !server.ip().is_loopback();
+    let may_be_mapped =
+        nodes.is_none() && connection.is_usable() && destination.port() != server.port();
+    if is_loopback || may_be_mapped {
+        let what = format!(
+            "cannot reach {destination}, to which {server} redirects; announce the addresses and ports of nodes, and \
+             allow `CLUSTER NODES`"
+        );
+        return Some(BrokenClient::new("redis-cluster", what));
+    }
+    let nodes = nodes?;
     let announced = endpoint_of(nodes.lines().find(|it| it.contains(" myself,"))?)?;
     let what = format!(
         "cannot follow redirections, because {server} announces `{announced}`; remove `cluster-announce-port`"

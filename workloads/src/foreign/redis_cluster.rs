@@ -15,7 +15,7 @@ use checker::Function;
 use store::client::resp::Reply;
 
 use super::command::BrokenClient;
-use super::redirection::{Redirection, refuse_mapped_ports};
+use super::redirection::{Redirection, refuse_outside_address};
 use super::redis::{
     ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
 };
@@ -127,7 +127,7 @@ impl ClusterClient {
                 if let (Trouble::Unsent(_), Some(previous)) = (&trouble, redirected_by)
                     && let Some(mut connection) = self.connections.remove(&previous)
                 {
-                    self.broken = refuse_mapped_ports(previous, &mut connection).await;
+                    self.broken = refuse_outside_address(server, previous, &mut connection).await;
                     self.keep(previous, connection);
                 }
                 return Err(trouble);
