@@ -4,6 +4,7 @@
 //! neither the verdict nor the counterexample.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use crate::event::Function;
 use crate::finding::Anomaly;
@@ -24,7 +25,7 @@ pub(super) fn suggest(ledger: &Ledger, anomaly: &mut Anomaly) {
             Some(format!("Unless the queue delivered it again, the enqueue may have been {CAUSE}."))
         }
         "counter above its adds" | "counter below its adds" | "impossible sum" | "lost update" => {
-            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger, &anomaly.name))
+            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger))
         }
         _ => None,
     };
@@ -69,26 +70,25 @@ impl<'h> Counter<'h> {
     }
 
     /// Names the add that most likely explains the wrong result, if it counts twice.
-    fn hint(&self, ledger: &Ledger, anomaly: &str) -> Option<String> {
+    fn hint(&self, ledger: &Ledger) -> Option<String> {
         // With adds in both directions, a lost add is the plainer reason for a low result.
         let sign = if self.adds.iter().any(|it| it.number > 0) { 1 } else { -1 };
-        let mut excess = sign * self.wrong.number;
-        let mut slack = 0;
-        for add in self.adds.iter().filter(|it| it.entry.may_have_happened()) {
-            let amount = sign * add.number;
-            let is_due = add.entry.precedes(self.wrong.entry);
-            excess -= if is_due { amount } else { amount.max(0) };
-            slack += if is_due { 0 } else { amount.abs() };
-        }
-        // An impossible sum may lie between two possible ones.
-        if excess <= 0 && anomaly != "impossible sum" {
+        let is_optional = |add: &Sample<'_>| {
+            add.entry.may_have_happened() && !add.entry.precedes(self.wrong.entry)
+        };
+        let applied = self.adds.iter().filter(|it| it.entry.may_have_happened());
+        let (optional, due): (Vec<&Sample<'_>>, Vec<_>) = applied.partition(|it| is_optional(it));
+        let surplus = self.wrong.number - due.iter().map(|it| it.number).sum::<i128>();
+        let optional: Vec<i128> = optional.iter().map(|it| it.number).collect();
+        let sums = subset_sums(&optional)?;
+        // A result that needs no retry is wrong in another way.
+        if sums.contains(&surplus) {
             return None;
         }
-        let fitting = || {
-            self.adds
-                .iter()
-                .filter(|it| (excess.max(1)..=excess + slack).contains(&(sign * it.number)))
-        };
+        // If an optional add fits, that sum includes it once already, or the result would need no retry.
+        let fits =
+            |add: &&Sample<'_>| sign * add.number > 0 && sums.contains(&(surplus - add.number));
+        let fitting = || self.adds.iter().filter(fits);
         let gains = self.lowest_gains(sign);
         // A retry takes longer than other requests, and every later read shows it.
         let likelihood = |add: &&Sample<'_>| {
@@ -127,6 +127,22 @@ impl<'h> Counter<'h> {
         }
         gains
     }
+}
+
+/// Returns the sums of all subsets of `amounts`, unless that takes too long.
+fn subset_sums(amounts: &[i128]) -> Option<BTreeSet<i128>> {
+    const STEPS_MAX: usize = 1_000_000;
+    let mut sums = BTreeSet::from([0]);
+    let mut steps = 0;
+    for amount in amounts {
+        steps += sums.len();
+        if steps > STEPS_MAX {
+            return None;
+        }
+        let further: Vec<i128> = sums.iter().map(|it| it + amount).collect();
+        sums.extend(further);
+    }
+    Some(sums)
 }
 
 fn whole(datum: Datum) -> Option<i128> {

@@ -50,6 +50,8 @@ fn a_result_that_no_repeated_add_explains_gets_no_suggestion() {
         "add 2 ok 2 1; add 4 ok 4 1; read nil ok 7 1",
         "add 2 ok 2 1; add 4 ok 4 1; read nil ok 4 1",
         "add 2 ok 2 1; read nil ok 5 1; add 3 ok 3 1",
+        "add 5 info 5 1; read nil ok 6 1",
+        "add 2 ok 2 1; add 5 info 5 1; read nil ok 5 1",
         "add 2 ok 2 1; add 3 fail 3 1; read nil ok 5 1",
     ] {
         let text = explain("-p counter", operations);
