@@ -36,7 +36,7 @@ pub struct Service {
     pub is_health_awaited: bool,
     /// Whether it gets faults, although nothing shows that it is meant to keep running.
     pub may_be_job: bool,
-    /// The first TCP port that it publishes or exposes.
+    /// The first TCP port that it or else its image publishes or exposes.
     pub port: Option<u16>,
     /// Whether an exit that its restart policy answers is no violation.
     pub may_exit: bool,
@@ -116,7 +116,7 @@ impl Project {
             may_be_job: container.kind.is_node()
                 && container.port.is_none()
                 && container.health_check()?.is_none(),
-            port: container.port,
+            port: container.port.or(Image::open(&container.image)?.exposed_port()),
             may_exit: container.may_exit,
             restart: container.restart,
         })

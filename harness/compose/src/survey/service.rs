@@ -165,22 +165,23 @@ impl<'a> Service<'a> {
     }
 
     /// Returns the last value that the server's own command line gives one of the options `names`, with any number of
-    /// dashes. In a script, that is the last command that names one of `programs`: for others, `-p` means something else.
+    /// dashes. In a script, only commands that name one of `programs` count: for others, `-p` means something else.
     pub(super) fn server_option(&self, programs: &str, names: &str) -> Option<String> {
-        let script = self.container.arguments().join(" ").replace("\\\n", " ");
-        let mut commands = script.rsplit([';', '&', '|', '\n']).filter(|it| !it.trim().is_empty());
-        let last = commands.clone().next();
-        let command = commands.find(|it| names_program(it, programs)).or(last)?;
-        let words = command.split([' ', '\t', '=', '"', '\'']).filter(|it| !it.is_empty());
-        let words: Vec<&str> = words.collect();
-        let value = words.iter().enumerate().rev().find_map(|(index, word)| {
-            let option = word.trim_start_matches('-');
-            names.split_whitespace().find_map(|name| match option.strip_prefix(name)? {
-                "" => words.get(index + 1).copied(),
-                // As in `-p5433`.
-                rest => (option != *word && rest.parse::<u16>().is_ok()).then_some(rest),
-            })
-        })?;
+        let arguments = self.container.arguments();
+        let is_script = arguments.iter().take(2).any(|it| names_program(it, "sh bash ash dash"));
+        let script = arguments.join(" ").replace("\\\n", " ");
+        let value = if is_script {
+            let commands =
+                || script.rsplit([';', '&', '|', '\n']).filter(|it| !it.trim().is_empty());
+            let has_program = commands().any(|it| names_program(it, programs));
+            let mut own = commands()
+                .filter(|it| !has_program || names_program(it, programs))
+                .take(if has_program { usize::MAX } else { 1 });
+            own.find_map(|it| option_value(it.split([' ', '\t', '"', '\'']), names))
+        } else {
+            // An argument with spaces is the value of another option.
+            option_value(arguments.iter().map(|it| it.split(' ').next().unwrap_or_default()), names)
+        }?;
         let expanded = variable_name(value).and_then(|it| self.container.environment.get(it));
         Some(expanded.map_or(value, String::as_str).to_owned())
     }
@@ -210,8 +211,28 @@ impl<'a> Service<'a> {
     }
 }
 
+fn option_value<'w>(words: impl Iterator<Item = &'w str>, names: &str) -> Option<&'w str> {
+    let words: Vec<&str> = words.flat_map(|it| it.split('=')).filter(|it| !it.is_empty()).collect();
+    words.iter().enumerate().rev().find_map(|(index, word)| {
+        // As in PostgreSQL's `-cport=5433`.
+        let option = word.strip_prefix("-c").filter(|it| names.split(' ').any(|name| name == *it));
+        let option = option.unwrap_or(word.trim_start_matches('-'));
+        names.split_whitespace().find_map(|name| match option.strip_prefix(name)? {
+            "" => words.get(index + 1).copied(),
+            // As in `-p5433`.
+            rest => (option != *word && rest.parse::<u16>().is_ok()).then_some(rest),
+        })
+    })
+}
+
 fn names_program(command: &str, programs: &str) -> bool {
-    let mut names = command.split_whitespace().filter_map(|it| it.rsplit('/').next());
+    let previous = std::iter::once("").chain(command.split_whitespace());
+    // After an option other than a shell's, as in `-U postgres`, the name is a value.
+    let words = command
+        .split_whitespace()
+        .zip(previous)
+        .filter(|(_, it)| !it.starts_with('-') || matches!(*it, "-c" | "-ec" | "--"));
+    let mut names = words.filter_map(|(word, _)| word.rsplit('/').next());
     names.any(|name| programs.split(' ').any(|it| it == name))
 }
 
@@ -254,4 +275,23 @@ pub(super) fn reachable<'s, 'a>(
         visited += 1;
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_option_is_found_in_each_of_its_spellings() {
+        for line in [
+            "-p 5433",
+            "-p5433",
+            "--port=5433",
+            "-c port=5433",
+            "-cport=5433",
+            "-p 1 -p 5433 -c fsync=off",
+        ] {
+            assert_eq!(option_value(line.split(' '), "p port"), Some("5433"), "{line}");
+        }
+    }
 }

@@ -49,6 +49,7 @@ pub(super) struct Process {
     #[serde(default)]
     pub(super) healthcheck: serde_json::Value,
     pub(super) stop_signal: Option<String>,
+    pub(super) exposed_ports: Option<BTreeMap<String, serde_json::Value>>,
     pub(super) volumes: Option<BTreeMap<String, serde_json::Value>>,
 }
 

@@ -165,6 +165,13 @@ impl Image {
         HealthCheck::new(if test.is_empty() { &own_test } else { test }, times)
     }
 
+    /// Returns the lowest TCP port of its `EXPOSE`.
+    pub fn exposed_port(&self) -> Option<u16> {
+        let exposed =
+            self.config.process.iter().flat_map(|it| &it.exposed_ports).flat_map(|it| it.keys());
+        exposed.filter_map(|it| it.trim_end_matches("/tcp").parse().ok()).min()
+    }
+
     /// Whether it declares a `VOLUME`.
     pub fn has_volumes(&self) -> bool {
         self.config.process.iter().flat_map(|it| &it.volumes).any(|it| !it.is_empty())
