@@ -32,6 +32,9 @@ class Cluster:
 
     def ctl(self, *words: str) -> Any:
         """Makes a call of `schism ctl --help`, and returns its JSON."""
+        is_shared = "PYTEST_XDIST_WORKER" in os.environ and os.environ.get(LOCK_VARIABLE) != "exclusive"
+        if is_shared and words[0] not in ("status", "await", "show", "heal", "resume-clients"):
+            raise RuntimeError("under xdist, only a test with the fixture `cluster` can inject faults")
         command = ["schism", "ctl", "--json", *words]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
         if result.returncode != 0:
@@ -50,6 +53,12 @@ class Cluster:
             self.ctl("heal", faults[0]["label"], "--no-wait")
             if not self.ctl("status")["faults"]:
                 self.wait_for("recovery")
+
+    def restore(self) -> None:
+        """Heals all faults, and waits until the cluster has converged."""
+        self.ctl("resume-clients", "all")
+        self.ctl("heal")
+        self.wait_for("convergence")
 
     def partition(self, *groups: str) -> AbstractContextManager[list[str]]:
         """Partitions groups such as "n1,n2" from each other, or one group from the rest."""
@@ -80,7 +89,12 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
         fcntl.flock(lock, fcntl.LOCK_EX if is_exclusive else fcntl.LOCK_SH)
         os.environ[LOCK_VARIABLE] = "exclusive" if is_exclusive else "shared"
         try:
+            # The file has content while a test may inject faults, and so after a worker has crashed in one.
+            if os.fstat(lock.fileno()).st_size > 0:
+                Cluster().restore()
+            lock.truncate(int(is_exclusive))
             yield
+            lock.truncate(0)
         finally:
             os.environ.pop(LOCK_VARIABLE, None)
             # A process that the test has forked would keep the lock.
@@ -96,6 +110,4 @@ def cluster() -> Iterator[Cluster]:
         pytest.fail("under xdist, name `cluster` as an argument of the test or of a fixture", pytrace=False)
     running = Cluster()
     yield running
-    running.ctl("resume-clients", "all")
-    running.ctl("heal")
-    running.wait_for("convergence")
+    running.restore()

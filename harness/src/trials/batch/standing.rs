@@ -112,7 +112,7 @@ fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
         Conclusion::Incomplete
     } else if any(Conclusion::Unknown) {
         Conclusion::Unknown
-    } else if any(Conclusion::Passed) && !any(Conclusion::Valid) {
+    } else if any(Conclusion::Passed) && attempts.iter().all(|it| it.status != Status::Valid) {
         Conclusion::Passed
     } else {
         Conclusion::Valid

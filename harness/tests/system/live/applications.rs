@@ -35,6 +35,29 @@ fn the_guides_order_is_stored_twice_until_the_fix_and_then_merges_with_a_batch()
 
 #[test]
 #[ignore = "slow tier"]
+fn a_worker_leaves_no_fault_behind_and_injects_none_without_the_fixture() {
+    require::target(&["python3-with-redis"]);
+    let workspace = workspace();
+    workspace.schism("init --pytest", 0);
+    let tests = "import os, conftest
+def test_crash(cluster):
+    with cluster.fault('pause', 'n1'): os._exit(3)
+def test_next():
+    assert conftest.Cluster().ctl('status')['faults'] == []
+def test_unlocked():
+    with conftest.Cluster().fault('pause', 'n1'): pass
+";
+    workspace.write("test_workers.py", tests);
+    let script = "
+        export PYTEST_XDIST_WORKER=gw0
+        exits 3 '' python3-with-redis -m pytest -k crash
+        python3-with-redis -m pytest -k next
+        exits 1 'only a test with the fixture' python3-with-redis -m pytest -k unlocked";
+    up(&workspace, "small.yaml", script, 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn parallel_pytest_processes_do_not_meet_each_others_faults() {
     require::target(&["python3-with-redis"]);
     let workspace = workspace();
