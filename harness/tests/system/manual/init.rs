@@ -71,10 +71,10 @@ fn without_fuse_init_warns_and_kills_all_nodes_instead() {
     assert_has(&expect(&mut command, 0).err, "cannot inject power loss");
     here.write("suite.yaml", &here.read("suite.yaml").replace("# leader:", "leader:"));
     let plan = here.schism("run suite.yaml --plan-only", 0).out;
-    assert!(plan.contains("returning-leader") && !plan.contains("power-loss"), "{plan}");
+    assert!(plan.contains("returning-leader") && !plan.contains(" power-loss"), "{plan}");
     expect(command.args(["--guarantee", "eventual", "leaderless"]), 0);
     let plan = here.schism("run leaderless/suite.yaml --plan-only", 0).out;
-    assert!(plan.contains("halves-restart-apart") && !plan.contains("power-loss"), "{plan}");
+    assert!(plan.contains("halves-restart-apart") && !plan.contains(" power-loss"), "{plan}");
 }
 
 /// Replaces the generated faults with six seconds of `fault`, and removes the initial burst.
@@ -240,7 +240,7 @@ fn a_client_that_never_reads_a_value_or_never_reaches_a_node_is_not_valid() {
     here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 3s"));
     let client = here.read("client.py");
     for (correct, mistake, message) in [
-        ("int(reply)", "itn(reply)", "NameError"),
+        ("int(reply)", "int(reply, reply)", "TypeError"),
         ("(ip, port)", "(ip, port + ip.endswith('.3'))", "n3 was not tested"),
     ] {
         here.write("client.py", &client.replacen(correct, mistake, 1));

@@ -46,7 +46,10 @@ fn the_example_repository_fails_with_its_race_and_passes_once_it_is_mended() {
     let files = job.log.lines().find_map(|line| line.strip_prefix("Files   schism-results/"));
     let run = files.unwrap().to_owned();
     let artifact = "artifacts/schism.shard-1-of-1.attempt-1";
-    assert_eq!(runner.disk.list(artifact), ["batch.json", "junit.xml", "own-server", "report.md"]);
+    assert_eq!(
+        runner.disk.list(artifact),
+        ["artifact-name", "batch.json", "junit.xml", "own-server", "report.md"]
+    );
     let run = format!("{artifact}/{run}");
     assert_eq!(runner.disk.list(&format!("{run}/nodes/n1")), ["node.log"]);
     runner.disk.schism(&format!("check {run}"), 1);
