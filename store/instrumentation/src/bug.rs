@@ -311,6 +311,11 @@ bugs! {
     DeleteBehindFloor "delete-behind-floor"
         "DEL takes the version of its tombstone from the wall clock alone: once a tombstone from a fast clock is reaped, all later writes count from the future, and deletes that miss them have no effect."
         "this store, at commit bc3ef6f"
+
+    // Overload.
+    UnboundedPeerQueue "unbounded-peer-queue"
+        "A link between nodes queues every request and hint, and sends them even after their deadline: long after an overload has ended, new requests time out behind them."
+        "this store, at commit bc3ef6f"
 }
 
 impl Bug {

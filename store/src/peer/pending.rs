@@ -106,7 +106,7 @@ impl Pending {
             if packet.len() >= PACKET_BYTES {
                 break;
             }
-            if entry.waiter.is_some() {
+            if entry.waiter.is_some() || Bug::UnboundedPeerQueue.is_planted() {
                 packet.extend_from_slice(&frames[..entry.frame_bytes]);
             } else if let Some(sent) = entry.sent.take() {
                 self.traffic.dropped(sent);

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::backlog::{Backlog, Fill, Ticket, delay_goal};
 use super::message::Ask;
+use crate::Bug;
 
 /// The shortest round trip is taken from the last one or two periods of so many deadlines.
 const PERIOD_DEADLINES: u32 = 4;
@@ -121,13 +122,18 @@ impl Traffic {
 
     /// How full the link is for requests of clients.
     pub fn fill(&self, class: Class, now: Instant) -> Fill {
+        if Bug::UnboundedPeerQueue.is_planted() {
+            return Fill::Open;
+        }
         self.backlogs[class as usize].fill(now)
     }
 
     /// Whether a background request may be sent now.
     pub fn has_background_room(&self, now: Instant) -> bool {
         let [reads, writes, background, _] = &self.backlogs;
-        if reads.is_enforced(now) || writes.is_enforced(now) {
+        if Bug::UnboundedPeerQueue.is_planted() {
+            true
+        } else if reads.is_enforced(now) || writes.is_enforced(now) {
             background.is_empty()
         } else {
             background.is_below_limit()

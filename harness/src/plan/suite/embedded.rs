@@ -203,6 +203,7 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "any-cluster"
     "stranger-captures-disk"
     "delete-behind-floor"
+    "unbounded-peer-queue"
 );
 
 impl Embedded {
