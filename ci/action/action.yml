@@ -26,7 +26,7 @@ inputs:
     description: Which runs to keep and upload (failed, all or none). If empty, the failed ones
     default: ""
   arguments:
-    description: Further options of the command, separated by spaces, such as --time-budget 10s
+    description: Further options of the command, separated by spaces, such as --time-budget 10s, or for bench --baseline base/server
     default: ""
   command:
     description: Any command with a verdict, such as crash-points. Or merge, to join the results that have the same name

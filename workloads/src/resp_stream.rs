@@ -73,6 +73,12 @@ impl RespStream {
         }
     }
 
+    /// Whether the server has closed the connection, or has sent something unasked, as some do before that.
+    pub(crate) fn is_closed(&mut self, context: &mut Context<'_>) -> bool {
+        self.received.reserve(READ_BYTES);
+        pin!(self.stream.read_buf(&mut self.received)).poll(context).is_ready()
+    }
+
     /// Returns how many queued bytes the socket has not accepted yet.
     pub(crate) fn unsent_bytes(&self) -> usize {
         self.unsent.len()

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use checker::Verdict;
 use clap::Args;
+use itertools::Itertools as _;
 use results::align_columns;
 use results::batch::{Run, Scope};
 
@@ -31,7 +32,7 @@ Examples:
 
 Exit codes: 0 no difference found, or only better; 1 the second side violates properties more often
 or is slower; 2 it violated a property more often, which may be chance, half of its runs are
-unknown, or the time limit was reached; 254 wrong usage, 255 the harness failed.";
+unknown, a side has under three runs, or the time limit was reached; 254 wrong usage, 255 the harness failed.";
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
@@ -138,7 +139,7 @@ fn load(name: &str) -> Result<Subject, Failure> {
 
 /// Runs both sides alternately below `runs`, and compares them.
 fn run_both(
-    subjects: [Subject; 2],
+    [before, after]: [Subject; 2],
     runs: PathBuf,
     arguments: &CompareArguments,
     reporter: &mut Reporter,
@@ -149,8 +150,13 @@ fn run_both(
         return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
     }
     print_error(&format!("the runs are in {}", runs.display()));
-    let turns =
-        Turns { subjects, seeds, executor: arguments.execution.executor(arguments.tier)?, runs };
+    let turns = Turns {
+        before: Some(before),
+        after,
+        seeds,
+        executor: arguments.execution.executor(arguments.tier)?,
+        runs,
+    };
     let result = turns.execute(|| {
         done += 1;
         print_error(&format!("round {done} of {rounds} done"));
@@ -206,9 +212,10 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         Change::Unclear if comparison.lacks_verdicts() => {
             "Unknown: half or more of the second side's runs are unknown"
         }
-        Change::Unclear => {
+        Change::Unclear if comparison.promises.iter().any(|it| it.change == Change::Unclear) => {
             "Unknown: a property was violated more often, which may be chance; compare more runs"
         }
+        Change::Unclear => "Unknown: too few runs",
     };
     let [before, after] = comparison.runs;
     let sentence = format!("{result} (runs: {before} before, {after} after).");
@@ -222,11 +229,23 @@ fn omissions(comparison: &Comparison) -> impl Iterator<Item = String> {
     let latencies = "Latencies were left out: only some runs measured them from the scheduled start of operations.";
     let cells = comparison.unmatched_cells;
     let sentences = [
-        comparison.figures.iter().any(|it| it.ratio.is_none()).then(|| speed.to_owned()),
+        comparison.lacks_runs().then(|| speed.to_owned()),
+        missing_figures(comparison),
         (cells > 0).then(|| format!("Cells that only one sweep has were left out: {cells}.")),
         comparison.lacks_latencies.then(|| latencies.to_owned()),
     ];
     sentences.into_iter().flatten()
+}
+
+fn missing_figures(comparison: &Comparison) -> Option<String> {
+    const SHOWN: usize = 6;
+    let mut names =
+        comparison.missing_figures.iter().map(|it| format!("{} {}", it.of, it.quantity));
+    let shown = names.by_ref().take(SHOWN).join(", ");
+    let more = if names.len() > 0 { format!(" and {} more", names.len()) } else { String::new() };
+    (!shown.is_empty()).then(|| {
+        format!("Figures that some run lacks were left out: {shown}{more}. A p99 needs 1,000 operations in each run.")
+    })
 }
 
 fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChange) -> [String; 4] {

@@ -102,6 +102,13 @@ impl<'r> Conductor<'r> {
         supervisor.finish_elections().await
     }
 
+    /// Awaits `work` after the phases, and records the crashes meanwhile.
+    pub(crate) async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+        let output = self.supervisor.cluster.supervising(work).await?;
+        self.supervisor.record_crashes()?;
+        Ok(output)
+    }
+
     /// Stops the cluster, and completes the history with assertions and coverage marks.
     pub(crate) async fn stop(mut self, scrapers: marks::Scrapers) -> Result<()> {
         let run = self.supervisor.run;

@@ -81,11 +81,7 @@ pub(crate) async fn run_with(
 ) -> Result<()> {
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
-    let journal =
-        Journal::create(directory, &[plan.suite.node_names(), plan.suite.support_names()].concat());
-    let journal =
-        journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
-    cluster.record_to(&journal);
+    let journal = start_journal(plan, directory, &mut cluster)?;
     let captures = supervisor::captures::Captures::start(&mut cluster, directory)?;
     cluster.launch().await?;
     let agents = cluster.agents();
@@ -102,6 +98,15 @@ pub(crate) async fn run_with(
         progress.warn(&format!("{error:#}"));
     }
     result
+}
+
+fn start_journal(plan: &Plan, directory: &RunDirectory, cluster: &mut Cluster) -> Result<Journal> {
+    let journal =
+        Journal::create(directory, &[plan.suite.node_names(), plan.suite.support_names()].concat());
+    let journal =
+        journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
+    cluster.record_to(&journal);
+    Ok(journal)
 }
 
 /// Takes a cluster that was started through all phases, and stops it.

@@ -18,13 +18,18 @@ impl Seeds {
         Seeds { first: seed, last: seed }
     }
 
+    /// Returns `count` seeds from `first` on, which may wrap around. *Requires* at least one.
+    pub(crate) fn counted(first: u64, count: u64) -> Seeds {
+        Seeds { first, last: first.wrapping_add(count - 1) }
+    }
+
     pub(crate) fn count(self) -> u64 {
         self.last.wrapping_sub(self.first).saturating_add(1)
     }
 
     /// Returns as many seeds from `first` on, or `None` for a range that has its own start. They may wrap around.
     pub(crate) fn starting_at(self, first: u64) -> Option<Seeds> {
-        (self.first == 1).then(|| Seeds { first, last: first.wrapping_add(self.count() - 1) })
+        (self.first == 1).then(|| Seeds::counted(first, self.count()))
     }
 
     pub(crate) fn iter(self) -> impl Iterator<Item = u64> + Clone {

@@ -3,6 +3,7 @@
 //! A build replaces the target's `program` in a copy of the file. The bundled store is part of schism, so its build
 //! is a `schism` binary, which makes the whole run.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -21,6 +22,8 @@ pub(crate) struct Subject {
     document: Document,
     /// Another build of schism.
     program: Option<PathBuf>,
+    /// Further options of its command.
+    options: Vec<OsString>,
 }
 
 /// The parsed file.
@@ -34,7 +37,11 @@ pub(crate) enum Document {
 
 impl Subject {
     pub(crate) fn new(source: &str, document: Document) -> Subject {
-        Subject { source: source.into(), document, program: None }
+        Subject { source: source.into(), document, program: None, options: Vec::new() }
+    }
+
+    pub(crate) fn with_options(self, options: Vec<OsString>) -> Subject {
+        Subject { options, ..self }
     }
 
     /// Returns the command of `schism` that runs it.
@@ -76,12 +83,13 @@ impl Subject {
                 write_yaml(file, &copy)
             }
         }?;
-        Ok(Subject { source: copy, document, program: None })
+        Ok(Subject { source: copy, document, program: None, options: self.options.clone() })
     }
 
     /// Returns a run below `directory`. A plan keeps its own seed.
     pub(super) fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.command().into(), self.source.clone().into()];
+        arguments.extend(self.options.iter().cloned());
         if !matches!(self.document, Document::Plan(_)) {
             arguments.extend(["--seed".into(), seed.to_string().into()]);
         }

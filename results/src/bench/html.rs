@@ -2,6 +2,7 @@
 
 use askama::Template;
 
+use super::periods::Charts;
 use super::{Bench, Recording, Step};
 use crate::chart::{Axis, Curve, curves, percentile_axis, spectrum, spectrum_curve};
 use crate::latency::percentiles::{Latencies, Percentile};
@@ -17,6 +18,8 @@ struct Page<'b> {
     by_rate: String,
     spectrum: String,
     steps: Vec<StepCharts>,
+    /// The step with faults or a spike.
+    disturbed: Option<(&'b Step, Charts)>,
 }
 
 struct StepCharts {
@@ -64,6 +67,9 @@ pub(super) fn html(bench: &Bench, recordings: &[Recording]) -> askama::Result<St
         by_rate: by_rate(&steps, &y),
         spectrum: spectrum(&series),
         steps: charts.collect(),
+        disturbed: bench.steps.iter().zip(recordings).find_map(|(step, recording)| {
+            Some((step, Charts::of(recording.timeline.as_ref()?, step)))
+        }),
     }
     .render()
 }

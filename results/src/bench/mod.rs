@@ -8,9 +8,13 @@
 //! The harness decides whether thresholds were met; this module sums up and renders.
 
 mod estimates;
+mod gate;
 mod html;
+mod periods;
 mod recording;
+mod recovery;
 mod text;
+mod timeline;
 
 use std::collections::BTreeMap;
 
@@ -18,8 +22,12 @@ use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
 pub use self::estimates::{Estimated, Estimates, Slot};
+pub use self::gate::{Gate, GateMetric};
+pub use self::periods::PeriodFigures;
 use self::recording::unmeasured;
-pub use self::recording::{Interval, Recording};
+pub use self::recording::{Interval, NodeShare, Recording};
+pub use self::recovery::Disturbance;
+pub use self::timeline::{Outcome, Period, Sample, Timeline};
 pub use crate::latency::estimates::reports_no_reply;
 use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::{Latencies, Percentiles};
@@ -29,7 +37,7 @@ use crate::run::directory::{RunDirectory, write_report};
 use crate::run::load;
 use crate::run::run_info::RunInfo;
 
-/// A step is saturated if less than this share of what was due was answered meanwhile, less a few operations that are
+/// A step is saturated if the server's rate is below this share of the offered one, less a few operations that are
 /// always under way.
 const KEEPS_UP: f64 = 0.95;
 const UNDER_WAY: u64 = 2;
@@ -49,6 +57,12 @@ pub struct Bench {
     pub checks: Vec<Check>,
     /// The steps in the order in which they were measured.
     pub steps: Vec<Step>,
+    /// What the verdict does not cover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_checked: Vec<String>,
+    /// The kind of machine that ran the generator. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
 }
 
 /// Whether a threshold was met.
@@ -65,14 +79,14 @@ pub struct Check {
 pub struct Step {
     /// Operations a second that were asked for. `None`: a closed loop.
     pub asked_per_second: Option<u32>,
-    /// Operations a second that were answered.
+    /// Operations a second that succeeded, of those that were due. If their queue grew, the time includes that growth.
     pub ok_per_second: f64,
     /// Operations that were due: answered, failed or shed.
     pub due: u64,
     /// Operations without an answer, and others that reports point out.
     #[serde(flatten)]
     pub troubles: Troubles,
-    /// Whether the asked rate was not reached.
+    /// Whether the asked rate was not reached; with faults or a spike, before these.
     pub saturated: bool,
     /// Whether a limit on latencies or errors was missed.
     pub missed_threshold: bool,
@@ -87,18 +101,27 @@ pub struct Step {
     /// The figures that include timed-out and shed operations, if there were any. Earlier releases did not record them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub estimated: Option<Estimated>,
+    /// The successful operations of each node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub nodes: BTreeMap<String, u64>,
+    /// The figures before, during and after faults or a spike.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub periods: Vec<PeriodFigures>,
+    /// The faults and the spike, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disturbances: Vec<Disturbance>,
 }
 
 /// Numbers of operations that did not go as they should.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Troubles {
-    /// Operations that got an error, or no reply within the timeout.
+    /// Operations that got an error, no record, or no reply within the timeout.
     pub failed: u64,
     /// Operations that were never sent, because no connection had room within the timeout.
     pub shed: u64,
     /// Operations that were sent over 5 ms late although a connection had room.
     pub late: u64,
-    /// Reads that were answered, and lacked a record.
+    /// The failed operations that were answered, and lacked a record.
     pub missing: u64,
     /// The first error.
     pub first_error: Option<String>,
@@ -136,16 +159,21 @@ impl Bench {
 impl Step {
     /// Sums up a recording.
     pub fn of(recording: &Recording) -> Step {
-        let Recording { asked_per_second, completed, duration, generator_busy, .. } = *recording;
+        let Recording { asked_per_second, duration, generator_busy, .. } = *recording;
         let (due, troubles) = (recording.due(), recording.troubles.clone());
-        let lags = ((completed + UNDER_WAY) as f64) < due as f64 * KEEPS_UP;
+        let seconds = (duration + recording.queue_growth).as_secs_f64();
+        let ok_per_second = recording.service_times.count() as f64 / seconds;
+        let lags =
+            ok_per_second * duration.as_secs_f64() + (UNDER_WAY as f64) < due as f64 * KEEPS_UP;
         let fails = load::is_notable(troubles.failed + troubles.shed, due);
+        let timeline = recording.timeline.as_ref();
         Step {
             asked_per_second,
-            ok_per_second: (completed as f64 / duration.as_secs_f64() * 10.0).round() / 10.0,
+            ok_per_second: (ok_per_second * 10.0).round() / 10.0,
             due,
             troubles,
-            saturated: asked_per_second.is_some() && (lags || fails),
+            saturated: asked_per_second.is_some()
+                && timeline.map_or(lags || fails, Timeline::is_saturated_before),
             missed_threshold: recording.missed_threshold,
             generator_busy,
             latency_us: recording.latencies().percentiles(),
@@ -159,6 +187,15 @@ impl Step {
                 lower_bounds: recording.estimates.lower_bounds,
                 latency_us: recording.plotted().percentiles(),
             }),
+            nodes: recording
+                .nodes
+                .iter()
+                .map(|it| (it.name.clone(), it.answered.iter().sum()))
+                .collect(),
+            periods: timeline
+                .map(|it| Period::ALL.map(|period| PeriodFigures::of(it, period)).into())
+                .unwrap_or_default(),
+            disturbances: timeline.map(Timeline::figures).unwrap_or_default(),
         }
     }
 
@@ -172,13 +209,27 @@ impl Step {
         !self.saturated && !self.missed_threshold && self.latency_us.count > 0
     }
 
+    /// Returns the steps that were sustained, unless most steps at the same rate were not.
+    pub fn sustained(steps: &[Step]) -> impl Iterator<Item = &Step> {
+        steps.iter().filter(|step| {
+            let repeats = steps.iter().filter(|it| it.asked_per_second == step.asked_per_second);
+            let votes: i32 = repeats.map(|it| if it.is_sustained() { 1 } else { -1 }).sum();
+            step.is_sustained() && votes >= 0
+        })
+    }
+
+    /// Whether the generator's thread had no CPU time to spare.
+    pub fn is_generator_busy(&self) -> bool {
+        self.generator_busy > BUSY
+    }
+
     /// Returns the percentiles of measured and estimated latencies together.
-    fn plotted_us(&self) -> Percentiles {
+    pub fn plotted_us(&self) -> Percentiles {
         self.estimated.map_or(self.latency_us, |it| it.latency_us)
     }
 
     /// Whether the figures may show a limit of the generator instead of one of the server.
     fn generator_fell_behind(&self) -> bool {
-        self.generator_busy > BUSY || load::is_notable(self.troubles.late, self.due)
+        self.is_generator_busy() || load::is_notable(self.troubles.late, self.due)
     }
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Estimates, Slot, Troubles};
+use super::{Estimates, Period, Sample, Slot, Timeline, Troubles};
 use crate::latency::estimates::{self, Unmeasured};
 use crate::latency::percentiles::Latencies;
 
@@ -30,6 +30,27 @@ pub struct Recording {
     pub missed_threshold: bool,
     /// Latencies of operations that timed out or were shed.
     pub estimates: Estimates,
+    /// By how much the wait of operations grew from the first to the last. The server needed that much longer than
+    /// `duration` for them.
+    pub queue_growth: Duration,
+    /// What each server has answered.
+    pub nodes: Vec<NodeShare>,
+    /// The periods of a step with faults or a spike.
+    pub timeline: Option<Timeline>,
+}
+
+/// The part that one server had in a step.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NodeShare {
+    /// The node, or its address.
+    pub name: String,
+    /// How many of the connections lead to it.
+    pub connections: u32,
+    /// Successful operations, by [`Period`]. Without faults and a spike, all are in the first.
+    pub answered: [u64; 3],
+    /// Whether it took no connection for a while, before any fault.
+    pub was_unreachable: bool,
 }
 
 /// A part of a step.
@@ -50,6 +71,19 @@ impl Recording {
     /// Returns the latencies of all answered operations.
     pub fn latencies(&self) -> Latencies {
         self.intervals.iter().flat_map(|interval| &interval.latencies).sum()
+    }
+
+    /// Returns the operations of a period, or without one those of the whole step.
+    pub fn sample(&self, period: Option<Period>) -> Sample {
+        match period {
+            Some(period) => self.timeline.as_ref().map(|it| it.sample(period)).unwrap_or_default(),
+            None => Sample {
+                duration: self.duration + self.queue_growth,
+                answered: self.latencies(),
+                unsuccessful: self.troubles.failed + self.troubles.shed,
+                estimated: self.estimates.all().sum(),
+            },
+        }
     }
 
     /// Returns the latencies that files and plots show: measured and estimated ones.

@@ -19,7 +19,9 @@ impl Bench {
         let lines =
             |texts: Vec<String>| texts.iter().map(|it| style.wrap("", it)).collect::<String>();
         let head = format!("{word} {}\n{}", self.headline(), lines(self.deciding_checks()));
-        [head, lines(self.settings()), self.steps_table().text(), lines(self.notes())].join("\n")
+        let tables = self.tables().iter().map(Table::text).join("\n");
+        [head, lines(self.settings()), tables, lines([self.notes(), self.gaps()].concat())]
+            .join("\n")
     }
 
     pub(super) fn markdown(&self) -> String {
@@ -27,7 +29,9 @@ impl Bench {
         let parts = [
             format!("# {}: {}", self.word(), escape(&self.run.suite)),
             lines([vec![self.headline()], self.deciding_checks(), self.settings()].concat()),
-            self.steps_table().markdown() + "\n" + &lines(self.notes()),
+            self.tables().iter().map(Table::markdown).join("\n")
+                + "\n"
+                + &lines([self.notes(), self.gaps()].concat()),
             self.operations_table().markdown() + "\n" + &fenced(&self.run.repeat),
         ];
         parts.join("\n\n") + "\n"
@@ -44,7 +48,10 @@ impl Bench {
     }
 
     pub(super) fn headline(&self) -> String {
-        let sustained = self.steps.iter().filter(|step| step.is_sustained());
+        if let Some(periods) = self.steps.iter().find_map(Step::periods_headline) {
+            return periods;
+        }
+        let sustained = Step::sustained(&self.steps);
         match sustained.max_by(|one, other| one.ok_per_second.total_cmp(&other.ok_per_second)) {
             None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
             Some(step) => {
@@ -63,6 +70,16 @@ impl Bench {
     pub(super) fn deciding_checks(&self) -> Vec<String> {
         let deciding = self.checks.iter().filter(|check| check.verdict == self.verdict);
         deciding.map(|check| check.summary.clone()).collect()
+    }
+
+    pub(super) fn gaps(&self) -> Vec<String> {
+        self.not_checked.iter().map(|gap| format!("Not checked: {gap}")).collect()
+    }
+
+    fn tables(&self) -> Vec<Table> {
+        let disturbed = self.steps.iter().filter(|it| !it.disturbances.is_empty());
+        let more = disturbed.flat_map(|it| [it.periods_table(), it.disturbances_table()]);
+        [self.steps_table()].into_iter().chain(more).collect()
     }
 
     fn settings(&self) -> Vec<String> {
@@ -134,10 +151,14 @@ impl Bench {
                 format!("A node did not answer again, so the estimates include {} (≥).", counted(lower_bounds, "lower bound"))
             }),
             at(|step| step.due > step.plotted_us().count)
-                .map(|_| "Operations that failed with an error reply are in no percentile.".into()),
+                .map(|_| "Operations that got an error or no record are in no percentile.".into()),
             at(|step| step.plotted_us().p999.is_none())
                 .map(|_| "A dash: fewer than ten operations lie beyond the percentile.".into()),
-            (missing > 0).then(|| format!("{} lacked an acknowledged record.", counted(missing, "read"))),
+            at(|step| !step.disturbances.is_empty()).map(|_| {
+                "An operation belongs to the period in which it was due. “Abnormal for” counts from the begin of a \
+                 fault, and “recovery” from its end until latency is back to normal.".into()
+            }),
+            (missing > 0).then(|| format!("{} lacked an acknowledged record, which counts as a failure.", counted(missing, "read"))),
             error.map(|error| format!("The first error: {error}")),
         ];
         notes.into_iter().flatten().collect()

@@ -2,7 +2,7 @@
 
 use super::frame::headroom;
 use super::scale::{Linear, Log, label};
-use super::svg::{Anchor, Svg, polyline};
+use super::svg::{Anchor, Rect, Svg, polyline};
 
 const WIDTH: f64 = 380.0;
 const HEIGHT: f64 = 220.0;
@@ -27,6 +27,13 @@ pub(crate) struct Curve {
     pub(crate) class: String,
     /// Both values of each point, and its tooltip. A point without a tooltip gets no dot.
     pub(crate) points: Vec<(f64, f64, String)>,
+}
+
+/// A shaded range of the horizontal axis, with a name as its tooltip.
+pub(crate) struct Band {
+    pub(crate) from: f64,
+    pub(crate) to: f64,
+    pub(crate) name: String,
 }
 
 impl Axis {
@@ -66,6 +73,17 @@ impl Axis {
 /// Draws `curves`, the last in front.
 pub(crate) fn curves(x: &Axis, y: &Axis, curves: &[Curve]) -> String {
     draw_curves(x, y, curves).finish()
+}
+
+/// Draws `curves` with shaded `bands`.
+pub(crate) fn banded_curves(x: &Axis, y: &Axis, bands: &[Band], curves: &[Curve]) -> String {
+    let mut svg = draw_curves(x, y, curves);
+    for band in bands {
+        let [from, to] = [band.from, band.to].map(|it| x.place(it, (LEFT, RIGHT)));
+        let rect = Rect { x: from, y: TOP, width: (to - from).max(1.0), height: BOTTOM - TOP };
+        svg.rect("band", rect, Some(&band.name));
+    }
+    svg.finish()
 }
 
 /// Returns the coordinates of a pair of values.

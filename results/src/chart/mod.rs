@@ -35,7 +35,7 @@ mod snapshot_tests;
 mod spectrum;
 mod svg;
 
-pub(crate) use curves::{Axis, Curve, curves};
+pub(crate) use curves::{Axis, Band, Curve, banded_curves, curves};
 pub(crate) use cycle::cycle_diagram;
 pub(crate) use estimates::{Estimate, estimates};
 pub(crate) use faults::kind_class;

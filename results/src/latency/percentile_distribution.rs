@@ -21,6 +21,22 @@ const LINES_A_HALVING: u32 = 5;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;
 const IN_MEMORY: &str = "writing to a string cannot fail";
 
+/// Reads such a text. Each sample gets the value of the next line, and lines that are no figures are skipped.
+pub(crate) fn parse_percentile_distribution(text: &str) -> Latencies {
+    let mut latencies = Latencies::default();
+    for line in text.lines() {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        if let [value, _, total, ..] = fields[..]
+            && let (Ok(milliseconds @ 0.0..1e9), Ok(total)) =
+                (value.parse::<f64>(), total.parse::<u32>())
+        {
+            let nanoseconds = (milliseconds * NANOSECONDS_A_MILLISECOND) as u64;
+            latencies.record_many(nanoseconds, u64::from(total).saturating_sub(latencies.count()));
+        }
+    }
+    latencies
+}
+
 /// Formats the distribution of some latencies. Comments at the end count the `unmeasured` operations.
 pub(crate) fn percentile_distribution(
     Latencies(histogram): &Latencies,

@@ -20,15 +20,19 @@ pub(super) enum Call {
 
 struct Calls<F> {
     call: F,
+    is_closed: Box<dyn Fn() -> bool>,
     in_flight: FuturesUnordered<LocalBoxFuture<'static, io::Result<(usize, Response)>>>,
 }
 
 /// Returns the pipeline that carries out each request with `call`, whose errors are those of the connection.
-pub(super) fn calls<R>(call: impl Fn(Call) -> R + 'static) -> Box<dyn Pipeline>
+pub(super) fn calls<R>(
+    call: impl Fn(Call) -> R + 'static,
+    is_closed: Box<dyn Fn() -> bool>,
+) -> Box<dyn Pipeline>
 where
     R: Future<Output = io::Result<Response>> + 'static,
 {
-    Box::new(Calls { call, in_flight: FuturesUnordered::new() })
+    Box::new(Calls { call, is_closed, in_flight: FuturesUnordered::new() })
 }
 
 impl<F, R> Pipeline for Calls<F>
@@ -52,6 +56,10 @@ where
             },
         });
         self.in_flight.push(Box::pin(async move { Ok((ticket, response.await?)) }));
+    }
+
+    fn is_closed(&mut self, _: &mut Context<'_>) -> bool {
+        (self.is_closed)()
     }
 
     fn poll_response(&mut self, context: &mut Context<'_>) -> Poll<io::Result<(usize, Response)>> {

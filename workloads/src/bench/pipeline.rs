@@ -43,6 +43,11 @@ pub trait Pipeline {
     ///
     /// *Requires* a request without a response.
     fn poll_response(&mut self, context: &mut Context<'_>) -> Poll<io::Result<(usize, Response)>>;
+
+    /// Whether the server is known to have closed the connection. *Requires* that no request is in flight.
+    fn is_closed(&mut self, _context: &mut Context<'_>) -> bool {
+        false
+    }
 }
 
 impl Response {

@@ -113,6 +113,10 @@ impl Pipeline for RespPipeline {
         }
     }
 
+    fn is_closed(&mut self, context: &mut Context<'_>) -> bool {
+        self.stream.is_closed(context)
+    }
+
     fn poll_response(&mut self, context: &mut Context<'_>) -> Poll<io::Result<(usize, Response)>> {
         loop {
             let reply = ready!(self.stream.poll_reply(context))?;

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use checker::{Function, Value};
 use store::client::Endpoint;
+use store::client::resp::Reply;
 use tokio::sync::Mutex;
 use tokio_postgres::Statement;
 
@@ -26,7 +27,7 @@ use super::{Pipeline, Response};
 use crate::etcd::{CallError, EtcdClient, Reads};
 use crate::foreign::postgres;
 use crate::promise::Datatype;
-use crate::{Client, Completion, Connector, Invocation, Login, Speaks};
+use crate::{Client, Completion, Connector, Invocation, Login, RespStream, Speaks};
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS schism_bench (key bytea PRIMARY KEY, value bytea)";
 const GET: &str = "SELECT value FROM schism_bench WHERE key = $1";
@@ -78,6 +79,23 @@ impl Protocol {
             .map_err(io::Error::other)
     }
 
+    /// Asks a Redis or PostgreSQL server whether it is a replica, which refuses writes.
+    pub async fn is_replica(&self, server: SocketAddr) -> io::Result<bool> {
+        let endpoint = match self {
+            Protocol::Postgres => {
+                return Ok(!postgres::standing(server, &Login::default()).await?.leads);
+            }
+            Protocol::RespAt(endpoints) => endpoints.get(&server).cloned(),
+            _ => None,
+        };
+        let mut stream = RespStream::connect_to(&endpoint.unwrap_or_else(|| server.into())).await?;
+        stream.queue(&["INFO", "replication"]);
+        match stream.reply().await? {
+            Reply::Bulk(info) => Ok(String::from_utf8_lossy(&info).contains("role:slave")),
+            _ => Err(io::Error::other("it does not tell its role")),
+        }
+    }
+
     /// Opens a connection. `timeout` is that of each request, for clients that must know it.
     pub async fn connect(
         self,
@@ -97,7 +115,8 @@ impl Protocol {
             }
             Protocol::Etcd(reads) => {
                 let client = EtcdClient::connect(server).await.map_err(io::Error::other)?;
-                calls(move |call| call_etcd(client.clone(), reads, call))
+                // Its channel reconnects by itself.
+                calls(move |call| call_etcd(client.clone(), reads, call), Box::new(|| false))
             }
             Protocol::Postgres => {
                 let (client, _) = postgres::open(server, &Login::default()).await?;
@@ -107,11 +126,17 @@ impl Protocol {
                     client.prepare(SCAN)
                 );
                 let session = Rc::new((client, prepared.map_err(io::Error::other)?.into()));
-                calls(move |call| call_postgres(Rc::clone(&session), call))
+                let watched = Rc::clone(&session);
+                calls(
+                    move |call| call_postgres(Rc::clone(&session), call),
+                    Box::new(move || watched.0.is_closed()),
+                )
             }
             Protocol::Registers(connector) => {
                 let client = Rc::new(Mutex::new(connector.connect(server, timeout).await?));
-                calls(move |call| call_register(Rc::clone(&client), call))
+                let watched = Rc::clone(&client);
+                let is_closed = move || watched.try_lock().is_ok_and(|it| !it.is_usable());
+                calls(move |call| call_register(Rc::clone(&client), call), Box::new(is_closed))
             }
         })
     }

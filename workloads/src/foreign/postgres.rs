@@ -342,7 +342,7 @@ where
 }
 
 /// Returns whether a server is the primary, and how far its copy has got.
-pub(super) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
+pub(crate) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
     ask_standing(&open(server, login).await?.0).await
 }
 

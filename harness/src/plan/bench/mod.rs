@@ -6,29 +6,30 @@
 //! bench: { mix: b, rates: [1000, 2000], thresholds: { p99: 20ms } }
 //! ```
 //!
-//! An ordinary suite is a benchmark too, with the default load. Its workloads and faults are not used.
+//! An ordinary suite is a benchmark too, with the default load. Its workloads are not used, and its faults only if asked for.
 
+mod document;
+mod faults;
 mod options;
 mod pace;
 mod replication;
+mod spike;
 mod thresholds;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use serde::Deserialize;
 use workloads::Speaks;
 use workloads::bench::{KeyDistribution, Kind, Mix, Protocol, ValueBytes};
 
+use self::document::Document;
 pub(crate) use self::options::{Intervals, Options};
 pub(crate) use self::pace::{Pace, Ramp};
-pub(crate) use self::thresholds::Threshold;
+pub(crate) use self::spike::Spike;
+pub(crate) use self::thresholds::{Threshold, split_period};
 use crate::plan::suite::store_options::{ConflictPolicy, Keyspace};
-use crate::plan::suite::{
-    ClusterSpec, DURATION_MAX, Mistake, Phases, Step, Suite, SuiteError, Timeouts, known_keyspace,
-    steps, validate_cluster,
-};
+use crate::plan::suite::{DURATION_MAX, Mistake, Step, Suite, SuiteError, known_keyspace, steps};
 use crate::plan::targets::Capability;
 
 /// The generator visits every connection in each of its turns.
@@ -36,22 +37,10 @@ const CONNECTIONS_MAX: u32 = 1000;
 const PIPELINE_MAX: u32 = 1000;
 const SHORTEST: Duration = Duration::from_millis(1);
 
-/// The format of the file.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Document {
-    suite: String,
-    #[serde(default)]
-    about: String,
-    cluster: ClusterSpec,
-    #[serde(default)]
-    bench: Options,
-}
-
 /// A valid benchmark. [`Options`] says what the fields mean.
 #[derive(Clone)]
 pub(crate) struct Benchmark {
-    /// The cluster, without workloads and faults.
+    /// The cluster and the faults, without workloads.
     pub(crate) suite: Suite,
     pub(crate) speaks: Speaks,
     pub(crate) protocol: Protocol,
@@ -68,6 +57,11 @@ pub(crate) struct Benchmark {
     pub(crate) duration: Duration,
     pub(crate) timeout: Duration,
     pub(crate) thresholds: Vec<Threshold>,
+    pub(crate) spike: Option<Spike>,
+    /// What the file asks for and the verdict does not cover.
+    pub(crate) not_checked: Vec<String>,
+    /// The other settings that have no effect.
+    pub(crate) unused: Vec<String>,
 }
 
 impl Benchmark {
@@ -80,16 +74,15 @@ impl Benchmark {
     pub(crate) fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
         let text = &*super::references::resolve(text, yaml::BYTES_MAX);
         let document = if has_key(text, "workloads") && !has_key(text, "bench") {
-            let Suite { suite, about, cluster, .. } = Suite::parse(name, text)?;
-            Document { suite, about, cluster, bench: Options::default() }
+            Document::of_suite(Suite::parse(name, text)?, text, asked.faults)
         } else {
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
         let mut benchmark = document.resolve(asked).map_err(|mistake| {
-            let is_in_file =
-                document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
+            let is_in_file = has_key(text, "bench")
+                && document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
             match &mistake.path[..] {
-                [Step::Key(_), Step::Key(option)] if !is_in_file => {
+                [Step::Key(section), Step::Key(option)] if section == "bench" && !is_in_file => {
                     anyhow!("--{option}: {}", mistake.message)
                 }
                 _ => SuiteError::meaning(name, text, mistake).into(),
@@ -101,6 +94,42 @@ impl Benchmark {
             benchmark.protocol = Protocol::Siblings(Arc::default());
         }
         Ok(benchmark)
+    }
+
+    /// Whether its only step has faults or a spike.
+    pub(crate) fn has_periods(&self) -> bool {
+        self.spike.is_some() || !self.suite.faults.is_empty()
+    }
+
+    /// Whether it stores records.
+    pub(crate) fn has_writes(&self) -> bool {
+        Kind::SUPPORTED
+            .iter()
+            .any(|&kind| !matches!(kind, Kind::Read | Kind::Scan) && self.mix.has(kind))
+    }
+
+    fn validate_periods(&self, asked: &Options) -> Result<(), Mistake> {
+        let refuse = |key: &str, why: &str| Err(Mistake::at(steps!["bench", key], why));
+        let has_faults = !self.suite.faults.is_empty();
+        match (&self.rates[..], self.spike) {
+            _ if asked.faults && !has_faults => refuse("faults", "the file has no faults"),
+            _ if asked.is_external && has_faults => {
+                refuse("address", "faults need a cluster that the benchmark starts")
+            }
+            _ if !self.has_periods() && self.thresholds.iter().any(Threshold::needs_periods) => {
+                refuse("thresholds", "periods and `recovery` need faults or a spike")
+            }
+            (&[Pace::Rate(rate)], Some(spike))
+                if let Some(why) = spike.mistake(rate, self.duration) =>
+            {
+                refuse("spike", &why)
+            }
+            ([Pace::Rate(_)], _) => Ok(()),
+            _ if self.has_periods() => {
+                refuse("rates", "faults and a spike need exactly one rate, such as 1000")
+            }
+            _ => Ok(()),
+        }
     }
 
     fn validate(&self, is_external: bool) -> Result<(), Mistake> {
@@ -140,86 +169,6 @@ impl Benchmark {
         ];
         let refusal = refusals.into_iter().find(|(applies, ..)| *applies);
         refusal.map_or(Ok(()), |(_, key, why)| Err(Mistake::at(steps!["bench", key], why)))
-    }
-}
-
-impl Document {
-    /// Takes each setting from `asked`, else from the file, else its default.
-    fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
-        let suite = self.suite();
-        validate_cluster(&suite)?;
-        if suite.cluster.own_target().login.is_some() {
-            return Err(Mistake::at(
-                steps!["cluster", "target", "login"],
-                "is not supported in a benchmark",
-            ));
-        }
-        let speaks = suite.cluster.database().protocol().ok_or_else(|| {
-            Mistake::at(
-                steps!["cluster", "target"],
-                "a benchmark needs a built-in or subprocess client",
-            )
-        })?;
-        let no_keys =
-            || Mistake::at(steps!["cluster", "target"], "has no keys with values to measure");
-        let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
-        let (asked, file) = (asked.clone(), self.bench.clone());
-        let mix = asked.mix.or(file.mix).unwrap_or_default();
-        let kept = file
-            .thresholds
-            .iter()
-            .filter(|it| !asked.thresholds.iter().any(|new| new.replaces(it)));
-        let benchmark = Benchmark {
-            protocol: Protocol::of(&speaks).ok_or_else(no_keys)?,
-            keyspace: asked
-                .keyspace
-                .or(file.keyspace)
-                .unwrap_or(usable.map_or("bench", |it| it.0).to_owned()),
-            distribution: asked
-                .distribution
-                .or(file.distribution)
-                .unwrap_or(mix.usual_distribution()),
-            records: asked.records.or(file.records).unwrap_or(10_000),
-            value_bytes: asked.value_bytes.or(file.value_bytes).unwrap_or_default(),
-            connections: asked.connections.or(file.connections).unwrap_or(32),
-            pipeline: asked.pipeline.or(file.pipeline).unwrap_or(1),
-            rates: asked.rates.or(file.rates).unwrap_or(vec![Pace::Ramp]),
-            arrivals: asked.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
-            warm_up: asked.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
-            duration: asked.duration.or(file.duration).unwrap_or(Duration::from_secs(3)),
-            timeout: asked.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
-            thresholds: kept.chain(&asked.thresholds).copied().collect(),
-            suite,
-            speaks,
-            mix,
-        };
-        benchmark.validate(asked.is_external).map(|()| benchmark)
-    }
-
-    fn suite(&self) -> Suite {
-        let [warm_up, faults, recovery, quiesce] = [Duration::ZERO; 4];
-        Suite {
-            explore_workloads: Vec::new(),
-            suite: self.suite.clone(),
-            about: self.about.clone(),
-            variables: std::collections::BTreeMap::new(),
-            found_by: None,
-            known_failures: Vec::new(),
-            bug: None,
-            cluster: self.cluster.clone(),
-            workloads: Vec::new(),
-            phases: Phases { warm_up, faults, recovery, quiesce },
-            timeouts: Timeouts::default(),
-            must_recover: false,
-            must_elect_within: None,
-            background_work: None,
-            accept_first_start_failures: false,
-            expect_recovery: None,
-            swarm: false,
-            pcap: false,
-            record: None,
-            faults: Vec::new(),
-        }
     }
 }
 

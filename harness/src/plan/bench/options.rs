@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
-use serde::de::{Error as _, MapAccess, Visitor};
+use results::bench::Period;
+use serde::de::{DeserializeSeed, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use workloads::bench::{KeyDistribution, Mix, ValueBytes};
 
 use super::replication::Replication;
-use super::{Pace, Threshold};
+use super::{Pace, Spike, Threshold};
 use crate::plan::words::{duration_or_seconds, named, parsed};
 
 /// The settings that the user gave.
@@ -26,10 +27,19 @@ pub(crate) struct Options {
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]
     pub(super) rates: Option<Vec<Pace>>,
-    /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000
+    /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000; with faults or a
+    /// spike also during.p99=1s,after.errors=0,recovery=5s
     #[arg(long, alias = "threshold", value_delimiter = ',')]
     #[serde(deserialize_with = "thresholds")]
     pub(super) thresholds: Vec<Threshold>,
+    /// Inject the faults of a suite; those of a benchmark file are always injected
+    #[arg(long)]
+    #[serde(skip)]
+    pub(super) faults: bool,
+    /// Test recovery from overload: raise the rate to this for a while, such as 5000 or
+    /// 5000,at=5s,lasting=10s
+    #[arg(long, value_name = "RATE")]
+    pub(super) spike: Option<Spike>,
     /// A workload of YCSB, a to f, or weights such as read=90,update=10 [default: a]
     #[arg(long)]
     #[serde(deserialize_with = "parsed::<_, Mix, _>")]
@@ -47,7 +57,7 @@ pub(crate) struct Options {
     /// Prefix of the keys [default: the cluster's first keyspace, else bench]
     #[arg(long, value_name = "NAME")]
     pub(super) keyspace: Option<String>,
-    /// Connections, spread over the nodes [default: 32]
+    /// Connections, spread over the nodes [default: 32; with a spike 256, for RESP and etcd]
     #[arg(long, value_name = "COUNT")]
     pub(super) connections: Option<u32>,
     /// Maximum requests in flight on each connection [default: 1]
@@ -60,7 +70,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) warm_up: Option<Duration>,
-    /// Time that each step is measured [default: 3s]
+    /// Time that each step is measured [default: 3s; with faults 20s, or their phases; with a spike 20s after it]
     #[arg(long, value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) duration: Option<Duration>,
@@ -81,23 +91,42 @@ pub(crate) enum Intervals {
     Poisson,
 }
 
-/// Deserializes a map of limits. It parses inside the visitor, so that an error has the line of the map.
 fn thresholds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Threshold>, D::Error> {
-    struct Limits;
-    impl<'de> Visitor<'de> for Limits {
-        type Value = Vec<Threshold>;
+    Limits { prefix: String::new() }.deserialize(deserializer)
+}
 
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a map such as { p99: 20ms }")
-        }
+/// Deserializes a map of limits, and of periods with their limits. It parses inside the visitor, so that an error has
+/// the line of the map.
+struct Limits {
+    prefix: String,
+}
 
-        fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-            let mut thresholds = Vec::new();
-            while let Some((name, limit)) = map.next_entry::<String, String>()? {
+impl<'de> DeserializeSeed<'de> for Limits {
+    type Value = Vec<Threshold>;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
+        deserializer.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Limits {
+    type Value = Vec<Threshold>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map such as { p99: 20ms }")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        let mut thresholds = Vec::new();
+        while let Some(key) = map.next_key::<String>()? {
+            let name = format!("{}{key}", self.prefix);
+            if Period::ALL.iter().any(|it| it.to_string() == name) {
+                thresholds.extend(map.next_value_seed(Limits { prefix: name + "." })?);
+            } else {
+                let limit: String = map.next_value()?;
                 thresholds.push(Threshold::new(&name, &limit).map_err(A::Error::custom)?);
             }
-            Ok(thresholds)
         }
+        Ok(thresholds)
     }
-    deserializer.deserialize_map(Limits)
 }

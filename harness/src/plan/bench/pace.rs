@@ -1,5 +1,6 @@
 //! The rates of a benchmark's steps, and the search for the highest one that a server sustains.
 
+use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer};
@@ -25,28 +26,51 @@ pub(crate) enum Pace {
     Ramp,
 }
 
-/// Doubles the rate until a step fails, and then bisects.
+/// Doubles the rate until a step fails, and then bisects. The two rates that decide the result are repeated until two
+/// of their steps agree, so that one noisy step does not end the search.
 #[derive(Debug, Default)]
 pub(crate) struct Ramp {
-    highest_passed: Option<u32>,
-    lowest_failed: Option<u32>,
+    by_rate: BTreeMap<u32, Votes>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Votes {
+    passed: u8,
+    failed: u8,
 }
 
 impl Ramp {
     /// Returns the rate to try next, or `None` at the end.
     pub(crate) fn rate(&self) -> Option<u32> {
-        match (self.highest_passed, self.lowest_failed) {
+        if let Some((&tied, _)) = self.by_rate.iter().find(|(_, it)| it.passed == it.failed) {
+            return Some(tied);
+        }
+        let bounds = (self.highest_passed(), self.lowest_failed());
+        let untried = match bounds {
             (None, None) => Some(FIRST),
             (Some(low), None) => (low < HIGHEST).then(|| HIGHEST.min(low * 2)),
             (None, Some(high)) => Some(high / 2).filter(|rate| *rate >= LOWEST),
             (Some(low), Some(high)) => (high - low > high / PRECISION).then(|| low.midpoint(high)),
-        }
+        };
+        let is_single = |rate: &u32| self.by_rate[rate].passed + self.by_rate[rate].failed == 1;
+        untried.or_else(|| [bounds.1, bounds.0].into_iter().flatten().find(is_single))
     }
 
     /// Takes the result of the step at [`Ramp::rate`].
     pub(crate) fn advance(&mut self, has_passed: bool) {
-        let rate = self.rate();
-        *if has_passed { &mut self.highest_passed } else { &mut self.lowest_failed } = rate;
+        let Some(rate) = self.rate() else { return };
+        let votes = self.by_rate.entry(rate).or_default();
+        *if has_passed { &mut votes.passed } else { &mut votes.failed } += 1;
+    }
+
+    /// Returns the highest rate below all that have failed.
+    pub(crate) fn highest_passed(&self) -> Option<u32> {
+        let passed = self.by_rate.iter().take_while(|(_, it)| it.passed > it.failed);
+        passed.last().map(|(rate, _)| *rate)
+    }
+
+    pub(crate) fn lowest_failed(&self) -> Option<u32> {
+        self.by_rate.iter().find(|(_, it)| it.failed > it.passed).map(|(rate, _)| *rate)
     }
 }
 
@@ -82,11 +106,31 @@ mod tests {
             while let Some(rate) = ramp.rate() {
                 ramp.advance(rate <= capacity);
                 steps += 1;
-                assert!(steps <= 14, "{capacity}: {ramp:?}");
+                assert!(steps <= 16, "{capacity}: {ramp:?}");
             }
             let near = capacity.min(HIGHEST) * 7 / 8..=capacity;
-            let is_found = ramp.highest_passed.map_or(capacity <= LOWEST, |it| near.contains(&it));
+            let is_found =
+                ramp.highest_passed().map_or(capacity <= LOWEST, |it| near.contains(&it));
             assert!(is_found, "{capacity}: {ramp:?}");
+        }
+    }
+
+    #[test]
+    fn no_single_noisy_step_changes_the_result_of_a_ramp() {
+        for capacity in [100, 1500, 2300, 9000, 70_000] {
+            for noisy in 0..16 {
+                let mut ramp = Ramp::default();
+                for step in 0.. {
+                    let Some(rate) = ramp.rate() else { break };
+                    ramp.advance((rate <= capacity) != (step == noisy));
+                    assert!(step < 30, "{capacity}, {noisy}: {ramp:?}");
+                }
+                let found = ramp.highest_passed().unwrap();
+                assert!(
+                    (capacity * 7 / 8..=capacity).contains(&found),
+                    "{capacity}, {noisy}: {ramp:?}"
+                );
+            }
         }
     }
 }

@@ -76,7 +76,7 @@ pub(crate) use target::lacks;
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
     DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
-    validate_cluster, validate_faults,
+    validate_cluster, validate_faults, validate_with_optional_workloads,
 };
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;

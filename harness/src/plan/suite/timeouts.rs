@@ -117,7 +117,7 @@ impl Timeouts {
         *self == Timeouts::default()
     }
 
-    pub(super) fn validate(&self) -> Result<(), Mistake> {
+    pub(crate) fn validate(&self) -> Result<(), Mistake> {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];

@@ -1,7 +1,6 @@
 //! One connection of the generator: its operations in flight, their timeout, and reconnecting.
 
 use std::io;
-use std::net::SocketAddr;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -10,10 +9,18 @@ use tokio::time::{Instant, sleep, timeout};
 use workloads::bench::{Operation, Pipeline, Protocol, Records, Response};
 
 use super::CONNECT_TIMEOUT;
+use super::servers::Server;
 use crate::plan::bench::Benchmark;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no processor time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
+/// An attempt to connect again gets the timeout of a request, but at least this. A longer one would sit out the
+/// retransmissions of its first packet after a partition.
+const RECONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// A connection that was idle for so long may have been closed by its server.
+const IDLE_MIN: Duration = Duration::from_millis(10);
+/// A node is unreachable if a connection to it cannot be opened for so long.
+const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 
 /// A source of operations, which also takes their results.
 pub(super) trait Demand {
@@ -23,6 +30,8 @@ pub(super) trait Demand {
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant);
     /// Takes an operation that timed out or lost its connection.
     fn abandon(&mut self, flight: InFlight, error: &str, now: Instant);
+    /// Is told regularly of a node that takes no connection.
+    fn note_unreachable(&mut self, _node: usize, _now: Instant) {}
     /// Is called regularly, also while no connection has room.
     fn tick(&mut self, now: Instant);
     /// Returns when the next operation is due, if that depends on the time.
@@ -44,7 +53,7 @@ pub(super) struct InFlight {
 pub(super) struct Connection {
     protocol: Protocol,
     node: usize,
-    server: SocketAddr,
+    server: Server,
     timeout: Duration,
     state: State,
     /// The operations in flight, by ticket.
@@ -55,17 +64,18 @@ pub(super) struct Connection {
 
 enum State {
     Open(Box<dyn Pipeline>),
-    Connecting(LocalBoxFuture<'static, Box<dyn Pipeline>>),
+    Connecting { since: Instant, opened: LocalBoxFuture<'static, Box<dyn Pipeline>> },
 }
 
 impl Connection {
     pub(super) async fn open(
         benchmark: &Benchmark,
         node: usize,
-        server: SocketAddr,
+        server: Server,
     ) -> io::Result<Connection> {
         let (protocol, depth) = (benchmark.protocol.clone(), benchmark.pipeline as usize);
-        let state = State::Open(connect(&protocol, server, benchmark.timeout).await?);
+        let opened = protocol.clone().connect(server.known_address().await?, benchmark.timeout);
+        let state = State::Open(timeout(CONNECT_TIMEOUT, opened).await??);
         let free = (0..depth).map(|ticket| (ticket, Instant::now())).collect();
         Ok(Connection {
             protocol,
@@ -96,6 +106,9 @@ impl Connection {
         now: &mut Instant,
     ) -> bool {
         self.receive(context, demand, records, now);
+        if self.has_idled(*now) && demand.next_due().is_some_and(|due| due <= *now) {
+            self.replace_if_closed(context, *now);
+        }
         self.reconnect(context, *now);
         let State::Open(pipeline) = &mut self.state else { return false };
         let room = self.free.len();
@@ -146,10 +159,35 @@ impl Connection {
         }
     }
 
-    /// Closes the connection if a reply is overdue, because it would answer a later request.
-    pub(super) fn expire(&mut self, demand: &mut impl Demand, now: Instant) {
+    /// Does the periodic work. An overdue reply closes the connection, because it would answer a later request.
+    pub(super) fn tick(
+        &mut self,
+        context: &mut Context<'_>,
+        demand: &mut impl Demand,
+        now: Instant,
+    ) {
         if self.slots.iter().flatten().any(|flight| now - flight.sent > self.timeout) {
             self.close(demand, &format!("no reply within {:?}", self.timeout), now);
+        } else if self.has_idled(now) {
+            self.replace_if_closed(context, now);
+        }
+        self.reconnect(context, now);
+        if matches!(self.state, State::Connecting { since, .. } if now - since > UNREACHABLE_MIN) {
+            demand.note_unreachable(self.node, now);
+        }
+    }
+
+    #[inline]
+    fn has_idled(&self, now: Instant) -> bool {
+        self.is_idle() && self.free.last().is_some_and(|(_, since)| now >= *since + IDLE_MIN)
+    }
+
+    /// Connects again at once if the server has closed this idle connection, as a pool of connections would.
+    fn replace_if_closed(&mut self, context: &mut Context<'_>, now: Instant) {
+        if let State::Open(pipeline) = &mut self.state
+            && pipeline.is_closed(context)
+        {
+            self.connect_after(Duration::ZERO, now);
         }
     }
 
@@ -160,31 +198,39 @@ impl Connection {
             self.free.push((ticket, now));
             demand.abandon(flight, why, now);
         }
-        let (protocol, server, timeout) = (self.protocol.clone(), self.server, self.timeout);
-        self.state = State::Connecting(Box::pin(async move {
+        self.connect_after(RECONNECT_PAUSE, now);
+    }
+
+    fn connect_after(&mut self, pause: Duration, now: Instant) {
+        let protocol = self.protocol.clone();
+        let server = self.server.clone();
+        let request_timeout = self.timeout;
+        let limit = match protocol {
+            // Such a client may have to start a process.
+            Protocol::Registers(_) => CONNECT_TIMEOUT,
+            _ => request_timeout.clamp(RECONNECT_TIMEOUT_MIN, CONNECT_TIMEOUT),
+        };
+        let opened = Box::pin(async move {
+            sleep(pause).await;
             loop {
-                sleep(RECONNECT_PAUSE).await;
-                if let Ok(pipeline) = connect(&protocol, server, timeout).await {
+                if let Ok(address) = server.current_address().await
+                    && let Ok(Ok(pipeline)) =
+                        timeout(limit, protocol.clone().connect(address, request_timeout)).await
+                {
                     return pipeline;
                 }
+                sleep(RECONNECT_PAUSE).await;
             }
-        }));
+        });
+        self.state = State::Connecting { since: now, opened };
     }
 
     fn reconnect(&mut self, context: &mut Context<'_>, now: Instant) {
-        if let State::Connecting(connecting) = &mut self.state
-            && let Poll::Ready(pipeline) = connecting.as_mut().poll(context)
+        if let State::Connecting { opened, .. } = &mut self.state
+            && let Poll::Ready(pipeline) = opened.as_mut().poll(context)
         {
             self.state = State::Open(pipeline);
             self.free.iter_mut().for_each(|(_, since)| *since = now);
         }
     }
-}
-
-async fn connect(
-    protocol: &Protocol,
-    server: SocketAddr,
-    patience: Duration,
-) -> io::Result<Box<dyn Pipeline>> {
-    timeout(CONNECT_TIMEOUT, protocol.clone().connect(server, patience)).await?
 }

@@ -5,17 +5,18 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::net::SocketAddr;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use futures_util::future::try_join_all;
+use results::bench::NodeShare;
 use tokio::time::{Instant, timeout};
 use workloads::bench::Records;
 
 use super::CONNECT_TIMEOUT;
 use super::connection::{Connection, Demand};
+use super::servers::Server;
 use crate::plan::bench::Benchmark;
 use crate::plan::seed::Seed;
 use crate::run::clients::precise_timer::PreciseTimer;
@@ -36,18 +37,17 @@ impl Generator {
     /// Opens the connections, evenly spread over `servers`. *Requires* at least one.
     pub(super) async fn connect(
         benchmark: &Benchmark,
-        servers: &[SocketAddr],
+        servers: &[Server],
         seed: Seed,
     ) -> Result<Generator> {
-        let prepared =
-            async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(servers[0])).await? };
-        prepared.await.with_context(|| format!("failed to prepare {}", servers[0]))?;
-        let servers =
-            servers.iter().copied().enumerate().cycle().take(benchmark.connections as usize);
+        let first = servers[0].known_address().await?;
+        let prepared = async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(first)).await? };
+        prepared.await.with_context(|| format!("failed to prepare {}", servers[0].name()))?;
+        let servers = servers.iter().enumerate().cycle().take(benchmark.connections as usize);
         let opened = servers.map(async |(node, server)| {
-            Connection::open(benchmark, node, server)
+            Connection::open(benchmark, node, server.clone())
                 .await
-                .with_context(|| format!("failed to connect to {server}"))
+                .with_context(|| format!("failed to connect to {}", server.name()))
         });
         Ok(Generator {
             connections: try_join_all(opened).await?,
@@ -60,6 +60,18 @@ impl Generator {
             timer: PreciseTimer::new().context("failed to create a timer")?,
             next_tick: Instant::now(),
         })
+    }
+
+    /// Returns a share without operations for each of the `servers` to which it has connected.
+    pub(super) fn shares(&self, servers: &[Server]) -> Vec<NodeShare> {
+        let shares = servers.iter().enumerate().map(|(node, server)| {
+            let mut share = NodeShare::default();
+            server.name().clone_into(&mut share.name);
+            share.connections =
+                (node..self.connections.len()).step_by(servers.len()).count() as u32;
+            share
+        });
+        shares.collect()
     }
 
     /// Carries out operations until `demand` is over and none is in flight.
@@ -82,7 +94,7 @@ impl Generator {
         }
         if now >= self.next_tick {
             self.next_tick = now + TICK;
-            self.connections.iter_mut().for_each(|it| it.expire(demand, now));
+            self.connections.iter_mut().for_each(|it| it.tick(context, demand, now));
             demand.tick(now);
         }
         if demand.is_over(now) && self.connections.iter().all(Connection::is_idle) {

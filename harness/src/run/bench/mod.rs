@@ -8,26 +8,35 @@
 //! of that thread tells whether it was the bottleneck.
 
 mod connection;
+mod evidence;
+mod faults;
 mod generator;
 mod loading;
+mod periods;
+mod queue_growth;
+mod servers;
 #[cfg(test)]
 mod simulation_tests;
 mod stalls;
 mod step;
 
-use std::net::SocketAddr;
+use std::collections::BTreeMap;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use checker::Verdict;
+use itertools::Itertools as _;
 use results::RunDirectory;
-use results::bench::{Check, Recording, Step};
+use results::bench::{Check, NodeShare, Recording, Step};
+use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
-use workloads::bench::Operations;
+use workloads::bench::{Kind, Operations};
 
+use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;
+pub(crate) use self::servers::Servers;
 use self::stalls::Probing;
 use self::step::Measurement;
 use crate::cluster::Cluster;
@@ -35,6 +44,7 @@ use crate::cluster::tasks::{block_on, spawn_blocking};
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Pace, Ramp};
 use crate::plan::seed::Seed;
+use crate::run::history::log_patterns::search_logs;
 
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -56,67 +66,115 @@ pub(crate) struct Session {
     pub(crate) steps: Sender<Recording>,
 }
 
+/// What the steps of a complete benchmark show.
+pub(crate) struct Conclusion {
+    /// The checks of the thresholds, and those of anything else that has failed or lacks evidence.
+    pub(crate) checks: Vec<Check>,
+    pub(crate) not_checked: Vec<String>,
+}
+
+/// What the steps of a benchmark share.
+struct Load {
+    generator: Generator,
+    operations: Operations,
+    nodes: Vec<NodeShare>,
+    faults: Option<UnboundedReceiver<FaultEvent>>,
+}
+
 impl Session {
-    /// Starts the cluster of `plan` and measures it. Returns the checks of the thresholds, and one for each crash.
+    /// Starts the cluster of `plan`, and measures it under the plan's faults.
     pub(crate) async fn on_cluster(
         self,
         plan: &Plan,
         directory: &RunDirectory,
-    ) -> Result<Vec<Check>> {
-        let mut cluster = Cluster::start(plan, directory).await?;
+    ) -> Result<Conclusion> {
+        let (mut cluster, journal) = if plan.faults.is_empty() {
+            (Cluster::start(plan, directory).await?, None)
+        } else {
+            let mut cluster = Cluster::create(plan, directory).await?;
+            let journal = super::start_journal(plan, directory, &mut cluster)?;
+            cluster.launch().await?;
+            (cluster, Some(journal))
+        };
         let clients = super::await_service(plan, &mut cluster).await?;
-        let members = plan
-            .suite
-            .member_names()
-            .iter()
-            .filter_map(|it| clients.nodes.get(it).copied())
-            .collect();
-        let servers = self.serving(members).await?;
-        let mut checks = cluster.supervising(self.on_servers(servers)).await??;
+        let members = plan.suite.member_names().into_iter();
+        let servers = Servers {
+            nodes: members
+                .filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)))
+                .collect(),
+            avoids_replicas: self.benchmark.speaks.needs_primary(),
+        };
+        if let Some(journal) = &journal {
+            let run = FaultRun { plan, directory, journal, clients: &clients };
+            return Box::pin(run.measure(cluster, self, servers)).await;
+        }
+        let mut conclusion = cluster.supervising(self.on_servers(servers)).await??;
+        let mut fail = |verdict, summary| conclusion.checks.push(Check { verdict, summary });
         for (name, node) in cluster.nodes() {
             // No fault explains it, and the figures include the outage.
-            let exit = node.supervision.tolerated.iter().find(|it| it.is_during_test);
-            checks.extend(exit.map(|exit| Check {
-                verdict: Verdict::Unknown,
-                summary: format!("Node {name} {} and was restarted (`may-exit`).", exit.status),
-            }));
-        }
-        checks.extend(cluster.crashes()?.iter().map(|crash| Check {
-            verdict: Verdict::Invalid,
-            summary: format!("Node {} exited unexpectedly: {}.", crash.node, crash.status),
-        }));
-        cluster.stop().await?;
-        Ok(checks)
-    }
-
-    /// Measures servers that are running. Returns the checks of the thresholds.
-    pub(crate) async fn on_servers(self, servers: Vec<SocketAddr>) -> Result<Vec<Check>> {
-        let measured = spawn_blocking(move || {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            block_on(&runtime, self.measure(&servers))
-        });
-        measured.await.context("the generator panicked")?
-    }
-
-    /// Returns the members that serve clients: all, or the primary.
-    async fn serving(&self, members: Vec<SocketAddr>) -> Result<Vec<SocketAddr>> {
-        let speaks = &self.benchmark.speaks;
-        if !speaks.needs_primary() {
-            return Ok(members);
-        }
-        for member in members {
-            if speaks.standing(member, CONNECT_TIMEOUT).await?.is_some_and(|it| it.leads) {
-                return Ok(vec![member]);
+            if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
+                fail(
+                    Verdict::Unknown,
+                    format!("Node {name} {} and was restarted (`may-exit`).", exit.status),
+                );
             }
         }
-        bail!("no node is the primary")
+        for crash in cluster.crashes()? {
+            fail(
+                Verdict::Invalid,
+                format!("Node {} exited unexpectedly: {}.", crash.node, crash.status),
+            );
+        }
+        if let Some(line) = search_logs(&cluster, directory, &mut |_| Ok(()))?.first() {
+            fail(Verdict::Invalid, format!("A line of a log matches `fail-on-log`: {line}"));
+        }
+        cluster.stop().await?;
+        Ok(conclusion)
     }
 
-    async fn measure(&self, servers: &[SocketAddr]) -> Result<Vec<Check>> {
+    /// Measures servers that are running.
+    pub(crate) async fn on_servers(self, servers: Servers) -> Result<Conclusion> {
+        self.start_generator(servers, None).await
+    }
+
+    /// Starts the generator's thread at once, and returns the wait for it.
+    fn start_generator(
+        self,
+        servers: Servers,
+        faults: Option<FaultLink>,
+    ) -> impl Future<Output = Result<Conclusion>> {
+        let measured = spawn_blocking(move || {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            block_on(&runtime, self.measure(&servers, faults))
+        });
+        async { measured.await.context("the generator panicked")? }
+    }
+
+    async fn measure(&self, servers: &Servers, faults: Option<FaultLink>) -> Result<Conclusion> {
+        let mut load = self.load(servers).await?;
+        if let Some(FaultLink { loaded, mut events }) = faults {
+            let has_started = loaded.send(()).is_ok() && events.recv().await.is_some();
+            ensure!(has_started, "the benchmark was interrupted");
+            load.faults = Some(events);
+        }
+        let mut judged = Vec::new();
+        for pace in &self.benchmark.rates {
+            judged.push(match pace {
+                Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
+                Pace::ClosedLoop => self.step(&mut load, None).await?,
+                Pace::Ramp => self.ramp(&mut load).await?,
+            });
+        }
+        Ok(Conclusion { checks: self.checks(&judged), not_checked: self.not_checked(&judged) })
+    }
+
+    /// Connects to the servers, and writes the records.
+    async fn load(&self, servers: &Servers) -> Result<Load> {
         let Benchmark { mix, distribution, records, .. } = self.benchmark;
         let mut operations =
             Operations::new(mix, distribution, records, self.seed.stream("bench/operations"));
-        let mut generator = Generator::connect(&self.benchmark, servers, self.seed).await?;
+        let servers = servers.select(&self.benchmark.protocol).await;
+        let mut generator = Generator::connect(&self.benchmark, &servers, self.seed).await?;
         if self.skip_load {
             operations.assume_loaded();
         } else {
@@ -124,33 +182,23 @@ impl Session {
             generator.drive(&mut loading).await?;
             loading.finish()?;
         }
-        let mut step = async |rate| self.step(&mut generator, &mut operations, rate).await;
-        let mut judged = Vec::new();
-        for pace in &self.benchmark.rates {
-            judged.push(match pace {
-                Pace::Rate(rate) => step(Some(*rate)).await?,
-                Pace::ClosedLoop => step(None).await?,
-                Pace::Ramp => self.ramp(&mut step).await?,
-            });
-        }
-        Ok(self.checks(&judged))
+        Ok(Load { nodes: generator.shares(&servers), generator, operations, faults: None })
     }
 
-    async fn step(
-        &self,
-        generator: &mut Generator,
-        operations: &mut Operations,
-        rate: Option<u32>,
-    ) -> Result<Recording> {
-        let mut measurement = Measurement::begin(self, operations, rate);
+    async fn step(&self, load: &mut Load, rate: Option<u32>) -> Result<Recording> {
+        let Load { generator, operations, nodes, faults } = load;
+        let mut measurement =
+            Measurement::begin(self, operations, rate, nodes.clone(), faults.take());
         generator.drive(&mut measurement).await?;
-        let (mut recording, mut stalls) = measurement.finish();
-        if !stalls.is_empty() {
+        measurement.stop();
+        if !measurement.stalls.is_empty() {
             let limit = self.probing_limit();
             (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
-            generator.drive(&mut Probing::new(&mut stalls, Instant::now() + limit)).await?;
+            generator
+                .drive(&mut Probing::new(&mut measurement.stalls, Instant::now() + limit))
+                .await?;
         }
-        recording.estimates = stalls.finish(Instant::now());
+        let mut recording = measurement.finish(Instant::now());
         let is_missed = self.checks_of_step(&recording).any(|it| it.verdict == Verdict::Invalid);
         recording.missed_threshold = is_missed;
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
@@ -168,19 +216,18 @@ impl Session {
         PROBING_MAX.min(self.benchmark.timeout * PROBING_TIMEOUTS)
     }
 
-    /// Returns the step with the highest rate that was sustained within the thresholds, or else the lowest tried.
-    async fn ramp(
-        &self,
-        mut step: impl AsyncFnMut(Option<u32>) -> Result<Recording>,
-    ) -> Result<Recording> {
-        let (mut ramp, mut passed, mut failed) = (Ramp::default(), None, None);
+    /// Returns a step at the highest rate that was sustained within the thresholds, or else at the lowest tried.
+    async fn ramp(&self, load: &mut Load) -> Result<Recording> {
+        let mut ramp = Ramp::default();
+        let mut last_steps = BTreeMap::new();
         while let Some(rate) = ramp.rate() {
-            let recording = step(Some(rate)).await?;
-            let has_passed = Step::of(&recording).is_sustained();
-            ramp.advance(has_passed);
-            *if has_passed { &mut passed } else { &mut failed } = Some(recording);
+            let recording = self.step(load, Some(rate)).await?;
+            ramp.advance(Step::of(&recording).is_sustained());
+            last_steps.insert(rate, recording);
         }
-        Ok(passed.or(failed).expect("a ramp has a first rate"))
+        // The last step at a rate agrees with the majority.
+        let rate = ramp.highest_passed().or(ramp.lowest_failed());
+        Ok(rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate"))
     }
 
     fn checks_of_step(&self, step: &Recording) -> impl Iterator<Item = Check> {
@@ -190,16 +237,19 @@ impl Session {
     fn checks(&self, steps: &[Recording]) -> Vec<Check> {
         let mut checks: Vec<Check> =
             steps.iter().flat_map(|step| self.checks_of_step(step)).collect();
-        let fastest =
-            steps.iter().max_by_key(|step| step.completed).expect("a benchmark has a rate");
+        let fastest = steps.iter().max_by_key(|step| Step::of(step).ok_per_second as u64);
+        let fastest = fastest.expect("a benchmark has a rate");
         let others = self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
         checks.extend(others.map(|threshold| threshold.check(fastest)));
-        checks.extend(steps.iter().filter(|step| step.service_times.count() == 0).map(|step| {
-            Check {
-                verdict: Verdict::Unknown,
-                summary: format!("At {}: no operation was answered.", Step::of(step).name()),
-            }
-        }));
+        checks.extend(steps.iter().flat_map(evidence::missing_evidence));
         checks
+    }
+
+    fn not_checked(&self, steps: &[Recording]) -> Vec<String> {
+        let reads = [Kind::Read, Kind::Scan, Kind::ReadModifyWrite, Kind::CompareAndSet];
+        let has_reads = reads.into_iter().any(|it| self.benchmark.mix.has(it));
+        let unread = (!has_reads)
+            .then(|| "whether writes are stored, because the mix has no reads".to_owned());
+        steps.iter().flat_map(evidence::not_checked).unique().chain(unread).collect()
     }
 }

@@ -1,16 +1,19 @@
 //! Runs steps in simulated time, against nodes whose delays and stalls are known.
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::time::Duration;
 
 use checker::Verdict;
 use results::Percentiles;
-use results::bench::{Recording, Step};
+use results::bench::{NodeShare, Period, Recording, Step};
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
+use super::evidence::missing_evidence;
+use super::faults::FaultEvent;
 use super::stalls::Probing;
 use super::step::Measurement;
 use crate::plan::bench::{Benchmark, Options, Threshold};
@@ -18,7 +21,6 @@ use crate::plan::seed::Seed;
 
 /// One second of warm-up, and ten that are measured.
 const FILE: &str = "{ suite: s, cluster: { nodes: 1, target: redis }, bench: { duration: 10s } }";
-const TIMEOUT: Duration = Duration::from_secs(2);
 const MS: Duration = Duration::from_millis(1);
 const NODES: usize = 2;
 const CONNECTIONS: usize = 64;
@@ -29,6 +31,7 @@ type ReplyTime<'r> = &'r dyn Fn(InFlight, u32) -> u32;
 struct Simulation<'r> {
     start: Instant,
     now_ms: u32,
+    timeout: Duration,
     reply_time: ReplyTime<'r>,
 }
 
@@ -41,10 +44,14 @@ impl Simulation<'_> {
         let mut connections: [Option<(InFlight, u32)>; CONNECTIONS] = [None; CONNECTIONS];
         while !demand.is_over(self.now()) || connections.iter().any(Option::is_some) {
             let now = self.now();
-            for (index, connection) in connections.iter_mut().enumerate() {
+            // The connections take turns to be first.
+            let first = self.now_ms as usize % CONNECTIONS;
+            for index in (first..CONNECTIONS).chain(0..first) {
+                let connection = &mut connections[index];
                 if let Some((flight, _)) = connection.take_if(|it| it.1 <= self.now_ms) {
                     demand.complete(flight, Response::Done, now);
-                } else if let Some((flight, _)) = connection.take_if(|it| now - it.0.sent > TIMEOUT)
+                } else if let Some((flight, _)) =
+                    connection.take_if(|it| now - it.0.sent > self.timeout)
                 {
                     demand.abandon(flight, "no reply", now);
                 }
@@ -61,8 +68,17 @@ impl Simulation<'_> {
 
 /// Measures a step at 1,000 operations per second. *Requires* a paused clock.
 fn measure(reply_time: ReplyTime<'_>) -> Recording {
+    measure_file(FILE, None, reply_time).0
+}
+
+/// Measures the step of `file`, with a fault in these milliseconds. Also returns the verdict.
+fn measure_file(
+    file: &str,
+    fault_ms: Option<Range<u32>>,
+    reply_time: ReplyTime<'_>,
+) -> (Recording, Verdict) {
     let session = Session {
-        benchmark: Benchmark::parse("file", FILE, &Options::default()).unwrap(),
+        benchmark: Benchmark::parse("file", file, &Options::default()).unwrap(),
         skip_load: true,
         seed: Seed(1),
         origin: Instant::now(),
@@ -72,13 +88,44 @@ fn measure(reply_time: ReplyTime<'_>) -> Recording {
     let Benchmark { mix, distribution, records, .. } = session.benchmark;
     let mut operations = Operations::new(mix, distribution, records, session.seed.stream("test"));
     operations.assume_loaded();
-    let mut simulation = Simulation { start: session.origin, now_ms: 0, reply_time };
-    let mut measurement = Measurement::begin(&session, &mut operations, Some(1000));
+    let mut simulation = Simulation {
+        start: session.origin,
+        now_ms: 0,
+        timeout: session.benchmark.timeout,
+        reply_time,
+    };
+    let (sender, events) = tokio::sync::mpsc::unbounded_channel();
+    if let Some(fault_ms) = fault_ms {
+        let [begin, end] = [fault_ms.start, fault_ms.end].map(|it| session.origin + MS * it);
+        sender.send(FaultEvent::Begin { number: 1, name: "pause".to_owned(), at: begin }).unwrap();
+        sender.send(FaultEvent::End { number: 1, at: end }).unwrap();
+    }
+    let mut node = NodeShare::default();
+    node.connections = (CONNECTIONS / NODES) as u32;
+    let mut measurement =
+        Measurement::begin(&session, &mut operations, Some(1000), vec![node; NODES], Some(events));
     simulation.drive(&mut measurement);
-    let (recording, mut stalls) = measurement.finish();
     let deadline = simulation.now() + session.probing_limit();
-    simulation.drive(&mut Probing::new(&mut stalls, deadline));
-    Recording { estimates: stalls.finish(simulation.now()), ..recording }
+    simulation.drive(&mut Probing::new(&mut measurement.stalls, deadline));
+    let steps = [measurement.finish(simulation.now())];
+    let verdict = Verdict::worst(session.checks(&steps).iter().map(|it| it.verdict));
+    let [recording] = steps;
+    (recording, verdict)
+}
+
+fn file_with(bench: &str, more: &str) -> String {
+    format!(
+        "{{ suite: s, cluster: {{ nodes: 1, target: redis }}, bench: {{ rates: [1000], {bench} }}, {more} }}"
+    )
+}
+
+/// Returns a server that takes its requests in turn, and needs `cost_us` for one that arrives at a given millisecond.
+fn queue(cost_us: impl Fn(u32) -> u32) -> impl Fn(InFlight, u32) -> u32 {
+    let free_us = Cell::new(0);
+    move |_, sent_ms| {
+        free_us.set(free_us.get().max(sent_ms * 1000) + cost_us(sent_ms));
+        free_us.get().div_ceil(1000)
+    }
 }
 
 fn reply_after(stall_ms: Range<u32>, sent_ms: u32) -> u32 {
@@ -154,4 +201,94 @@ async fn a_node_that_never_answers_again_leaves_lower_bounds_that_meet_no_thresh
     assert!(estimated.latency_us.max > Some(14_000_000), "{estimated:?}");
     let verdict = |limit: &str| limit.parse::<Threshold>().unwrap().check(&recording).verdict;
     assert_eq!(["p50=2ms", "p99=1h"].map(verdict), [Verdict::Valid, Verdict::Invalid]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn throughput_is_the_rate_at_which_the_operations_that_were_due_succeed() {
+    let rate = |reply_time: ReplyTime<'_>| {
+        let step = Step::of(
+            &measure_file(&file_with("duration: 10s, timeout: 1m", ""), None, reply_time).0,
+        );
+        ((step.ok_per_second / 10.0).round() * 10.0, step.saturated)
+    };
+    assert_eq!(rate(&|_, sent_ms| sent_ms + 50), (1000.0, false), "slow, but it keeps up");
+    assert_eq!(
+        rate(&|_, sent_ms| reply_after(0..3000, sent_ms)),
+        (1000.0, false),
+        "a stall in the warm-up"
+    );
+    assert_eq!(
+        rate(&|_, sent_ms| reply_after(10_500..11_500, sent_ms)),
+        (1000.0, false),
+        "a stall at the end"
+    );
+    assert_eq!(rate(&queue(|_| 1250)), (800.0, true), "every operation is answered, ever later");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_the_other_one_stands_in_for_makes_the_verdict_unknown() {
+    let gaps = |delay_ms: u32| {
+        missing_evidence(&measure(&|request, sent_ms| {
+            sent_ms + if request.node == 0 { 20 } else { delay_ms }
+        }))
+        .len()
+    };
+    assert_eq!([20, 30, 1000].map(gaps), [0, 0, 1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pause_has_the_calculated_percentiles_in_its_period_and_none_in_the_others() {
+    let faults = "faults: [pause: { at: 9s, lasting: 2s }]";
+    for timeout in ["10s", "500ms"] {
+        let file = file_with(&format!("timeout: {timeout}"), faults);
+        let (recording, _) = measure_file(&file, Some(10_000..12_000), &|_, sent_ms| {
+            reply_after(10_000..12_000, sent_ms)
+        });
+        let step = Step::of(&recording);
+        let [before, during, after] = Period::ALL.map(|it| &step.periods[it as usize]);
+        assert_eq!([before.due, during.due, after.due], [9000, 2000, 9000]);
+        assert_eq!(before.latency_us.max.unwrap() / 1000, 1);
+        let found = [during.latency_us.p50, during.latency_us.p90, during.latency_us.p99];
+        for (us, ms) in found.into_iter().zip([1000, 1800, 1980]) {
+            assert!(us.unwrap().abs_diff(ms * 1000) <= ms * 20, "{timeout}: {during:?}");
+        }
+        let pause = &step.disturbances[0];
+        assert!(pause.recovered && pause.recovery_ms <= Some(100) && !step.saturated, "{step:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn thresholds_apply_to_their_periods_and_to_the_recovery() {
+    let verdict = |thresholds: &str| {
+        let file = file_with(
+            &format!("duration: 8s, thresholds: {thresholds}"),
+            "faults: [pause: { at: 2s, lasting: 1s }]",
+        );
+        // The fault stalls the server, which then needs 30 ms for two seconds.
+        let reply_time = |_, sent_ms| {
+            reply_after(3000..4000, sent_ms) + if (4000..6000).contains(&sent_ms) { 30 } else { 0 }
+        };
+        measure_file(&file, Some(3000..4000), &reply_time).1
+    };
+    let met = "{ before: { p99: 2ms, errors: 0 }, during.p99: 2s, after.throughput: 1000, recovery: 2500ms }";
+    assert_eq!(verdict(met), Verdict::Valid);
+    for missed in ["{ during: { p50: 100ms } }", "{ after.p99: 2ms }", "{ recovery: 1500ms }"] {
+        assert_eq!(verdict(missed), Verdict::Invalid, "{missed}");
+    }
+    assert_eq!(verdict("{ during.p99.9: 1h }"), Verdict::Unknown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_server_that_is_overloaded_and_recovers_passes_a_spike() {
+    let verdict = |reply_time: ReplyTime<'_>| {
+        let file = file_with("spike: { rate: 5000, at: 2s, lasting: 2s }, duration: 14s", "");
+        measure_file(&file, None, reply_time).1
+    };
+    assert_eq!(verdict(&queue(|_| 400)), Verdict::Valid);
+    assert_eq!(verdict(&queue(|_| 100)), Verdict::Unknown, "the spike is within its capacity");
+    assert_eq!(verdict(&queue(|_| 1200)), Verdict::Unknown, "the first rate is beyond it");
+    assert_eq!(
+        verdict(&queue(|sent_ms| if sent_ms < 4000 { 400 } else { 1100 })),
+        Verdict::Invalid
+    );
 }

@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use results::bench::{Estimates, Slot, reports_no_reply};
+use results::bench::{Estimates, Outcome, Slot, reports_no_reply};
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operation, Request, Response};
 
@@ -35,6 +35,8 @@ pub(super) struct Stalls {
     /// The backlog of each silent lane. That of shed operations has the key `None`.
     backlogs: BTreeMap<Option<Lane>, Backlog>,
     estimates: Estimates,
+    /// The estimates since the last [`Stalls::take_estimated`], each with the time at which its operations were due.
+    estimated: Vec<(Instant, Outcome)>,
 }
 
 #[derive(Default)]
@@ -61,7 +63,12 @@ impl Lane {
 
 impl Stalls {
     pub(super) fn new(start: Instant) -> Stalls {
-        Stalls { start, backlogs: BTreeMap::new(), estimates: Estimates::default() }
+        Stalls {
+            start,
+            backlogs: BTreeMap::new(),
+            estimates: Estimates::default(),
+            estimated: Vec::new(),
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -89,20 +96,26 @@ impl Stalls {
         }
     }
 
+    pub(super) fn take_estimated(&mut self) -> Vec<(Instant, Outcome)> {
+        std::mem::take(&mut self.estimated)
+    }
+
     /// Returns all estimates. Those of operations that still wait are lower bounds.
-    pub(super) fn finish(mut self, now: Instant) -> Estimates {
+    pub(super) fn finish(&mut self, now: Instant) -> Estimates {
         let resolved = self.estimates.count();
         while let Some((&lane, _)) = self.backlogs.first_key_value() {
             self.estimate(lane, now);
         }
         self.estimates.lower_bounds = self.estimates.count() - resolved;
-        self.estimates
+        std::mem::take(&mut self.estimates)
     }
 
     fn estimate(&mut self, lane: Option<Lane>, now: Instant) {
         let Some(backlog) = self.backlogs.remove(&lane) else { return };
         for ((_, slot), group) in backlog.groups {
-            self.estimates.record(slot, now - (self.start + group.due), group.count);
+            let due = self.start + group.due;
+            self.estimates.record(slot, now - due, group.count);
+            self.estimated.push((due, Outcome::Estimated(now - due, group.count)));
         }
     }
 

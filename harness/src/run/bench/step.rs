@@ -6,19 +6,23 @@
 //!
 //! Every operation that was due in the measured time is counted once: answered, failed or shed. The step waits for the
 //! last of them, because leaving out the slowest would flatter the percentiles. [`crate::run::clients::arrivals`] says why
-//! latencies count from when an operation was due.
+//! latencies count from when an operation was due. A read without its record has not done its work, and fails.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use results::Latencies;
-use results::bench::{Interval, Recording, Slot, reports_no_reply};
+use results::bench::{Interval, NodeShare, Outcome, Period, Recording, Slot, reports_no_reply};
 use rustix::time::{ClockId, clock_gettime};
+use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations, Protocol, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
+use super::faults::FaultEvent;
+use super::periods::Periods;
+use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::plan::bench::{Benchmark, Intervals};
 use crate::plan::suite::Rate;
@@ -39,7 +43,9 @@ pub(super) struct Measurement<'s> {
     processor_at_start: Duration,
     next_report: Instant,
     recording: Recording,
-    stalls: Stalls,
+    pub(super) stalls: Stalls,
+    queue: QueueGrowth,
+    periods: Option<Periods>,
 }
 
 impl<'s> Measurement<'s> {
@@ -48,8 +54,10 @@ impl<'s> Measurement<'s> {
         session: &'s Session,
         operations: &'s mut Operations,
         rate: Option<u32>,
+        nodes: Vec<NodeShare>,
+        faults: Option<UnboundedReceiver<FaultEvent>>,
     ) -> Measurement<'s> {
-        let Benchmark { warm_up, duration, arrivals, .. } = session.benchmark;
+        let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
         let count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
         let (interval, first) = (duration / count, session.origin.elapsed() + warm_up);
         let intervals = (0..count).map(|at| Interval {
@@ -59,33 +67,63 @@ impl<'s> Measurement<'s> {
         let (kinds, intervals) = (Kind::names(), intervals.collect());
         let random =
             (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
+        let over_time =
+            |rate: u32| spike.map_or(Rate::Constant(rate.into()), |it| it.over(rate, warm_up));
         let start = Instant::now();
+        let with_periods = rate.filter(|_| session.benchmark.has_periods());
         Measurement {
             session,
             operations,
             start,
             measured: start + warm_up..start + warm_up + duration,
-            schedule: rate
-                .map(|it| (Times { rate: Rate::Constant(it.into()), part: 1.0, random }, start)),
+            schedule: rate.map(|it| (Times { rate: over_time(it), part: 1.0, random }, start)),
             interval,
             processor_at_start: processor_time(),
             next_report: start + REPORT_EVERY,
             stalls: Stalls::new(start),
+            queue: QueueGrowth::new(duration),
+            periods: with_periods.map(|rate| Periods::new(session, rate, start + warm_up, faults)),
             recording: Recording {
                 asked_per_second: rate,
                 duration,
                 kinds,
                 intervals,
+                nodes,
                 ..Recording::default()
             },
         }
     }
 
-    /// Returns the recording without its estimates, and the operations that get one.
-    pub(super) fn finish(self) -> (Recording, Stalls) {
+    /// Notes how busy the generator was, when the last operation has ended.
+    pub(super) fn stop(&mut self) {
         let busy = processor_time().saturating_sub(self.processor_at_start);
-        let generator_busy = busy.div_duration_f64(self.start.elapsed());
-        (Recording { generator_busy, ..self.recording }, self.stalls)
+        let in_spike = self.periods.as_ref().map_or(0.0, Periods::generator_busy);
+        self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(in_spike);
+    }
+
+    /// Returns the recording. Operations that still wait for an estimate get a lower bound.
+    pub(super) fn finish(mut self, now: Instant) -> Recording {
+        self.recording.estimates = self.stalls.finish(now);
+        self.follow_periods(now);
+        // A closed loop has no queue.
+        if self.schedule.is_some() {
+            self.recording.queue_growth = self.queue.mean();
+        }
+        Recording { timeline: self.periods.map(|it| it.timeline), ..self.recording }
+    }
+
+    fn follow_periods(&mut self, now: Instant) {
+        let estimated = self.stalls.take_estimated();
+        let Some(periods) = &mut self.periods else { return };
+        periods.catch_up(now);
+        for (due, estimate) in estimated {
+            periods.record(due, estimate, now);
+        }
+    }
+
+    #[inline]
+    fn add_to_period(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
+        self.periods.as_mut().map_or(Period::Before, |it| it.record(due, outcome, now))
     }
 
     /// Returns the index of the interval in which an operation was due, or `None` for the warm-up.
@@ -98,9 +136,10 @@ impl<'s> Measurement<'s> {
         )
     }
 
-    fn count_failure(&mut self, flight: InFlight, error: &str) {
+    fn count_failure(&mut self, flight: InFlight, error: &str, now: Instant) {
         self.operations.complete(flight.operation, false);
         if flight.due >= self.measured.start {
+            self.add_to_period(flight.due, Outcome::Unsuccessful, now);
             self.recording.troubles.failed += 1;
             self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
         }
@@ -117,6 +156,7 @@ impl<'s> Measurement<'s> {
     fn shed(&mut self, now: Instant) {
         while let Some(due) = self.pop(now, self.session.benchmark.timeout) {
             if let Some(interval) = self.interval_of(due) {
+                self.add_to_period(due, Outcome::Unsuccessful, now);
                 self.recording.troubles.shed += 1;
                 self.stalls.add(None, Slot::new(interval, None), due);
             }
@@ -148,29 +188,43 @@ impl Demand for Measurement<'_> {
                 return self.abandon(flight, error, now);
             }
             self.stalls.note_answer(Lane::of(flight), now);
-            return self.count_failure(flight, error);
+            return self.count_failure(flight, error, now);
         }
         self.stalls.note_answer(Lane::of(flight), now);
+        if response == Response::Missing {
+            self.recording.troubles.missing += u64::from(flight.due >= self.measured.start);
+            return self.count_failure(flight, "a record was not found", now);
+        }
         self.operations.complete(flight.operation, true);
         self.recording.completed += u64::from(self.measured.contains(&now));
         let Some(interval) = self.interval_of(flight.due) else { return };
-        let Recording { troubles, intervals, service_times, .. } = &mut self.recording;
-        troubles.missing += u64::from(matches!(response, Response::Missing));
+        let latency = now - flight.due;
+        let period = self.add_to_period(flight.due, Outcome::Answered(latency), now);
+        self.queue.record(flight.operation.kind, flight.due - self.measured.start, latency);
+        let Recording { nodes, intervals, service_times, .. } = &mut self.recording;
+        nodes[flight.node].answered[period as usize] += 1;
         intervals[interval].latencies[flight.operation.kind as usize]
-            .record((now - flight.due).as_nanos() as u64);
+            .record(latency.as_nanos() as u64);
         service_times.record((now - flight.sent).as_nanos() as u64);
     }
 
-    fn abandon(&mut self, flight: InFlight, error: &str, _: Instant) {
-        self.count_failure(flight, error);
+    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant) {
+        self.count_failure(flight, error, now);
         if let Some(interval) = self.interval_of(flight.due) {
             let slot = Slot::new(interval, Some(flight.operation.kind as usize));
             self.stalls.add(Some(Lane::of(flight)), slot, flight.due);
         }
     }
 
+    fn note_unreachable(&mut self, node: usize, now: Instant) {
+        let is_undisturbed = self.periods.as_ref().is_none_or(|it| !it.timeline.has_faults());
+        self.recording.nodes[node].was_unreachable |=
+            is_undisturbed && self.measured.contains(&now);
+    }
+
     fn tick(&mut self, now: Instant) {
         self.shed(now);
+        self.follow_periods(now);
         if now >= self.next_report {
             self.next_report = now + REPORT_EVERY;
             let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());
@@ -190,6 +244,6 @@ impl Demand for Measurement<'_> {
 }
 
 /// Returns how long this thread has used a processor.
-fn processor_time() -> Duration {
+pub(super) fn processor_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

@@ -55,8 +55,13 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     findings
 }
 
+/// Returns the checker that requires each fault of `plan` to take effect.
+pub(crate) fn fault_checker(plan: &Plan) -> checker::Faults {
+    checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out())
+}
+
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
-    let mut faults = checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out());
+    let mut faults = fault_checker(plan);
     // Such workloads report the faults that affected no request, and are unknown if none did.
     if plan.suite.workloads.iter().all(|it| it.workload.build().recovery_tracker().is_some()) {
         faults = faults.allowing_idle_partitions();

@@ -81,8 +81,7 @@ pub(crate) fn figures(summary: &Summary) -> BTreeMap<Figure, f64> {
 
 /// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
 pub(crate) fn of_steps(steps: &[Step]) -> BTreeMap<Figure, f64> {
-    let sustained = steps.iter().filter(|step| step.is_sustained());
-    let highest = sustained.map(|step| step.ok_per_second).fold(NONE, f64::max);
+    let highest = Step::sustained(steps).map(|step| step.ok_per_second).fold(NONE, f64::max);
     // Without a step that was too much, the highest rate is only what was asked for.
     let highest = Some(highest).filter(|_| !steps.iter().all(Step::is_sustained));
     let mut figures = vec![("highest sustained".to_owned(), Quantity::Throughput, highest)];

@@ -9,6 +9,7 @@
 //! compared with Fisher's exact test, with the same correction.
 
 mod figure;
+pub(crate) mod gate;
 mod pages;
 mod ratio;
 mod side;
@@ -21,8 +22,9 @@ use anyhow::{Result, ensure};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
 pub(crate) use self::figure::{Figure, Quantity};
+pub(crate) use self::ratio::FEWEST_RUNS;
 pub use self::ratio::Ratio;
-pub(crate) use self::side::{Promise, Run, Side};
+pub(crate) use self::side::{Promise, Run, Side, read_benchmarks};
 pub(crate) use self::turns::Turns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
@@ -77,6 +79,8 @@ pub(crate) struct Comparison {
     pub(crate) unmatched_cells: usize,
     pub(crate) promises: Vec<PromiseChange>,
     pub(crate) figures: Vec<FigureChange>,
+    /// The figures that some run lacks, such as a percentile for which it has too few operations.
+    pub(crate) missing_figures: BTreeSet<Figure>,
 }
 
 impl Comparison {
@@ -134,20 +138,36 @@ impl Comparison {
         let loops = |side: &Side| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
         let lacks_latencies = all[0] != all[1];
-        let figures = before.runs.first().into_iter().flat_map(|run| run.figures.keys());
-        let figures = figures.filter(|it| !(lacks_latencies && it.quantity.is_latency()));
-        let common: Vec<_> =
-            figures.filter_map(|it| Some((it, before.values(it)?, after.values(it)?))).collect();
+        let mut missing_figures = before
+            .runs
+            .iter()
+            .chain(&after.runs)
+            .flat_map(expected_figures)
+            .collect::<BTreeSet<_>>();
+        missing_figures.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
+        let mut common = Vec::new();
+        missing_figures.retain(|it| {
+            let values = before.values(it).zip(after.values(it));
+            values.map(|(before, after)| common.push((it.clone(), before, after))).is_none()
+        });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
             let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
             let change = ratio.map_or(Change::None, |ratio| change_of_figure(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
-            FigureChange { figure: (*figure).clone(), medians, ratio, change }
+            FigureChange { figure: figure.clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
-        Comparison { runs, unknown_runs, lacks_latencies, unmatched_cells: 0, promises, figures }
+        Comparison {
+            runs,
+            unknown_runs,
+            lacks_latencies,
+            unmatched_cells: 0,
+            promises,
+            figures,
+            missing_figures,
+        }
     }
 
     /// Whether half or more of the second side's runs are unknown.
@@ -155,12 +175,27 @@ impl Comparison {
         self.unknown_runs > 0 && self.unknown_runs * 2 >= self.runs[1]
     }
 
+    /// Whether a side has too few runs to compare its speed.
+    pub(crate) fn lacks_runs(&self) -> bool {
+        self.figures.iter().any(|it| it.ratio.is_none())
+    }
+
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Change {
         let promises = self.promises.iter().map(|it| it.change);
-        let least = if self.lacks_verdicts() { Change::Unclear } else { Change::None };
+        let least =
+            if self.lacks_verdicts() || self.lacks_runs() { Change::Unclear } else { Change::None };
         promises.chain(self.figures.iter().map(|it| it.change)).fold(least, Change::max)
     }
+}
+
+/// Returns the figures of `run`, and for each median the p99 that belongs to it.
+fn expected_figures(run: &Run) -> impl Iterator<Item = Figure> {
+    let medians = run.figures.keys().filter(|it| it.quantity == Quantity::Median);
+    run.figures
+        .keys()
+        .cloned()
+        .chain(medians.map(|it| Figure { of: it.of.clone(), quantity: Quantity::P99 }))
 }
 
 /// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was

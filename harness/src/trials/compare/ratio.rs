@@ -13,7 +13,7 @@ const NEGLIGIBLE: f64 = 0.01;
 /// The least relative error of a mean. Rounded values can be equal by chance, and would seem to have none.
 const LEAST_ERROR: f64 = 0.002;
 /// With fewer runs on a side, the interval is too wide to say anything.
-const FEWEST: usize = 3;
+pub(crate) const FEWEST_RUNS: usize = 3;
 
 /// After : before, and its confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -69,16 +69,21 @@ impl Ratio {
     }
 
     fn around(mean: f64, error: f64, freedom: f64, confidence: f64) -> Ratio {
-        let student = StudentsT::new(0.0, 1.0, freedom).expect("there is a degree of freedom");
-        let reach = student.inverse_cdf(f64::midpoint(1.0, confidence)) * error.max(LEAST_ERROR);
+        let reach = quantile(freedom, confidence) * error.max(LEAST_ERROR);
         Ratio { value: mean.exp(), low: (mean - reach).exp(), high: (mean + reach).exp() }
     }
+}
+
+/// Returns how many standard errors a two-sided interval reaches.
+pub(super) fn quantile(freedom: f64, confidence: f64) -> f64 {
+    let student = StudentsT::new(0.0, 1.0, freedom).expect("there is a degree of freedom");
+    student.inverse_cdf(f64::midpoint(1.0, confidence))
 }
 
 impl Moments {
     fn of(values: &[f64]) -> Option<Moments> {
         let count = values.len() as f64;
-        if values.len() < FEWEST {
+        if values.len() < FEWEST_RUNS {
             return None;
         }
         let mean = values.iter().sum::<f64>() / count;

@@ -40,13 +40,8 @@ pub(crate) struct Side {
 impl Side {
     /// Reads all finished runs at `path`: a run directory, or a directory with runs of one suite.
     pub(crate) fn read(path: &Path) -> Result<Side> {
-        let path =
-            path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
-        let mut directories = Vec::new();
-        find_runs(&path, DEPTH, &mut directories);
-        directories.sort();
         let (mut runs, mut suites) = (Vec::<Run>::new(), BTreeSet::new());
-        for directory in directories {
+        for directory in run_directories(path)? {
             let is_bench = directory.join(Bench::FILE).is_file();
             let (info, run) = if is_bench { read_bench(directory) } else { read_run(directory) }?;
             if !info.interrupted {
@@ -83,6 +78,27 @@ impl Side {
     }
 }
 
+/// Reads the finished benchmarks at `path` and below it, with their directories, in the order of these.
+pub(crate) fn read_benchmarks(path: &Path) -> Result<Vec<(PathBuf, Bench)>> {
+    let mut benchmarks = Vec::new();
+    for directory in run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file())
+    {
+        let bench: Bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
+        if !bench.run.interrupted {
+            benchmarks.push((directory, bench));
+        }
+    }
+    Ok(benchmarks)
+}
+
+fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
+    let path = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
+    let mut directories = Vec::new();
+    find_runs(&path, DEPTH, &mut directories);
+    directories.sort();
+    Ok(directories)
+}
+
 fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
     let files = RunDirectory::open(&directory)?;
     let summary: Summary = read(&files.summary())?;
@@ -107,7 +123,13 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
         (failed.into_iter().collect(), [("a benchmark".to_owned(), true)].into());
     Ok((
         bench.run,
-        Run { directory, broken, is_unknown: false, figures: of_steps(&bench.steps), workloads },
+        Run {
+            directory,
+            broken,
+            is_unknown: bench.verdict == Verdict::Unknown,
+            figures: of_steps(&bench.steps),
+            workloads,
+        },
     ))
 }
 

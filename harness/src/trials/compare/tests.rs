@@ -9,7 +9,7 @@ const ROUNDS: usize = 10;
 const TRIALS: usize = 400;
 
 /// Returns a number that is distributed normally.
-fn normal(random: &mut ChaCha8Rng) -> f64 {
+pub(super) fn normal(random: &mut ChaCha8Rng) -> f64 {
     (0..12).map(|_| random.random::<f64>()).sum::<f64>() - 6.0
 }
 

@@ -16,9 +16,10 @@ use crate::trials::subject::Subject;
 /// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
-/// Two suites to run alternately.
+/// Two suites to run alternately, or only the second.
 pub(crate) struct Turns {
-    pub(crate) subjects: [Subject; 2],
+    pub(crate) before: Option<Subject>,
+    pub(crate) after: Subject,
     /// The seed of each round, for both sides.
     pub(crate) seeds: Seeds,
     pub(crate) executor: Executor,
@@ -41,14 +42,25 @@ impl Turns {
         is_side.then_some((side.parent()?, round))
     }
 
+    /// Whether the run in `directory` is of the first side of a comparison at or below `top`.
+    pub(crate) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
+        directory
+            .ancestors()
+            .nth(3)
+            .is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
+    }
+
     /// Runs all rounds, and calls `on_round` when one has ended.
     pub(crate) fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
         let work = |&(round, seed): &(usize, u64)| {
             // Each side is first in every other round, because a run may profit from the one before.
             [round % 2, 1 - round % 2].into_iter().try_for_each(|side| {
+                let Some(subject) = [self.before.as_ref(), Some(&self.after)][side] else {
+                    return Ok(());
+                };
                 // Numbers of equal length, so that the runs are read in this order.
                 let directory = self.sides()[side].join(format!("{:04}", round + 1));
-                self.executor.run(&self.subjects[side].job(seed, directory))?.require_verdict()
+                self.executor.run(&subject.job(seed, directory))?.require_verdict()
             })
         };
         self.executor.for_each(self.seeds.iter().enumerate(), work, |_, ()| {

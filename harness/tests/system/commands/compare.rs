@@ -68,6 +68,23 @@ fn the_exit_code_says_whether_the_second_side_is_worse() {
 }
 
 #[test]
+fn what_could_not_be_compared_is_unknown_or_listed_as_not_checked() {
+    let workspace = Workspace::empty();
+    let [fast, slow] = [("fast", 1.0), ("slow", 50.0)]
+        .map(|(name, factor)| runs(&workspace.path(name), 1, factor, "valid"));
+    assert!(compare(&fast, &slow, 2).starts_with("Unknown: too few runs"));
+
+    for side in ["before", "after"] {
+        runs(&workspace.path(side), 3, 1.0, "valid");
+    }
+    workspace.schism("compare before after --fail-on-not-checked", 0);
+    let file = "after/suite/0/summary.json";
+    workspace.write(file, &workspace.read(file).replace("\"count\":10000", "\"count\":500"));
+    let output = workspace.schism("compare before after --fail-on-not-checked", 2).out;
+    assert!(output.contains("read p99"), "{output}");
+}
+
+#[test]
 fn directories_that_happen_to_be_called_before_and_after_are_compared_like_any_others() {
     let workspace = Workspace::empty();
     let [before, after] = [("before", 4), ("after", 3)]

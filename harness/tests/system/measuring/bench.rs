@@ -166,7 +166,7 @@ fn a_result_from_before_estimates_can_be_compared() {
         std::fs::create_dir(scratch.path(side)).unwrap();
         std::fs::copy(earlier, scratch.path(side).join(Bench::FILE)).unwrap();
     }
-    let output = scratch.schism("compare before after", 0);
+    let output = scratch.schism("compare before after", 2);
     assert!(output.contains("100/s read p50"), "{output}");
 }
 
@@ -183,7 +183,7 @@ fn the_warm_up_is_not_measured_and_errors_and_missing_records_are_counted() {
         "--mix c --rates 1000 --warm-up 100ms --duration 100ms --timeout 1m --thresholds p99=1m",
         2,
     );
-    assert_eq!((step.due, step.troubles.failed, step.troubles.missing), (100, 4, 2));
+    assert_eq!((step.due, step.troubles.failed, step.troubles.missing), (100, 6, 2));
     assert_eq!(step.estimated.unwrap().count, 1, "only the lost connection has no reply");
     assert!(step.latency_us.p50.is_some() && step.latency_us.p90.is_none(), "{step:?}");
 }
@@ -306,7 +306,7 @@ fn a_benchmark_leaves_a_page_a_log_and_figures_to_compare() {
             .contains("Total count    =          200")
     );
     scratch.schism(&format!("{line} --runs later"), 0);
-    let said = scratch.schism("compare runs later", 0);
+    let said = scratch.schism("compare runs later", 2);
     assert!(said.contains("1000/s update p50"), "{said}");
     browser::look_at(&scratch.path("runs/bench/bench/latest/report.html"), 3);
 }

@@ -6,6 +6,8 @@ mod dynamo;
 #[path = "../../../benches/generator/echo.rs"]
 mod echo;
 mod explore;
+mod faults;
+mod gate;
 #[path = "../../../benches/generator/known_delays.rs"]
 mod known_delays;
 mod serve;

@@ -1,0 +1,211 @@
+//! The file of a benchmark, and how it is combined with the options and the defaults.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_yaml::with::singleton_map_recursive;
+use workloads::bench::Protocol;
+
+use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
+use crate::plan::fault::{FaultOptions as _, FaultSpec};
+use crate::plan::suite::store_options::Bug;
+use crate::plan::suite::{
+    ClusterSpec, DURATION_MAX, Mistake, Phases, Suite, Timeouts, steps, validate_cluster,
+    validate_with_optional_workloads,
+};
+
+/// The keys of a suite that every benchmark uses, and those that it uses with the suite's faults.
+const USED_KEYS: [&str; 8] =
+    ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults"];
+const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
+
+/// The format of the file.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Document {
+    suite: String,
+    #[serde(default)]
+    about: String,
+    bug: Option<Bug>,
+    cluster: ClusterSpec,
+    #[serde(default)]
+    timeouts: Timeouts,
+    #[serde(default)]
+    bench: Options,
+    phases: Option<Phases>,
+    #[serde(default, with = "singleton_map_recursive")]
+    faults: Vec<FaultSpec>,
+    #[serde(skip)]
+    swarm: bool,
+    #[serde(skip)]
+    must_elect_within: Option<Duration>,
+    /// Whether the file has faults that were not asked for.
+    #[serde(skip)]
+    omits_faults: bool,
+    #[serde(skip)]
+    unused_keys: Vec<String>,
+}
+
+impl Document {
+    /// Takes the cluster of a suite for runs, whose file is `text`.
+    pub(super) fn of_suite(suite: Suite, text: &str, with_faults: bool) -> Document {
+        let is_used =
+            |key: &&str| USED_KEYS.contains(key) || with_faults && FAULT_KEYS.contains(key);
+        let file = yaml::parse::<serde_yaml::Mapping>(text).unwrap_or_default();
+        let unused = file.keys().filter_map(|it| it.as_str()).filter(|it| !is_used(it));
+        Document {
+            suite: suite.suite,
+            about: suite.about,
+            bug: suite.bug,
+            cluster: suite.cluster,
+            timeouts: suite.timeouts,
+            bench: Options::default(),
+            phases: with_faults.then_some(suite.phases),
+            omits_faults: !with_faults && !suite.faults.is_empty(),
+            faults: if with_faults { suite.faults } else { Vec::new() },
+            swarm: with_faults && suite.swarm,
+            must_elect_within: suite.must_elect_within.filter(|_| with_faults),
+            unused_keys: unused.map(|it| format!("`{it}`")).collect(),
+        }
+    }
+
+    /// Takes each setting from `asked`, else from the file, else its default.
+    pub(super) fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
+        let suite = self.suite();
+        validate_cluster(&suite)?;
+        suite.timeouts.validate()?;
+        if suite.cluster.own_target().login.is_some() {
+            return Err(Mistake::at(
+                steps!["cluster", "target", "login"],
+                "is not supported in a benchmark",
+            ));
+        }
+        let speaks = suite.cluster.database().protocol().ok_or_else(|| {
+            Mistake::at(
+                steps!["cluster", "target"],
+                "a benchmark needs a built-in or subprocess client",
+            )
+        })?;
+        let no_keys =
+            || Mistake::at(steps!["cluster", "target"], "has no keys with values to measure");
+        let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
+        let file = self.bench.clone();
+        let mix = asked.mix.or(file.mix).unwrap_or_default();
+        let spike = asked.spike.or(file.spike);
+        let protocol = Protocol::of(&speaks).ok_or_else(no_keys)?;
+        let takes_many = !matches!(protocol, Protocol::Registers(_) | Protocol::Postgres);
+        let kept = file
+            .thresholds
+            .iter()
+            .filter(|it| !asked.thresholds.iter().any(|new| new.replaces(it)));
+        let mut benchmark = Benchmark {
+            keyspace: asked
+                .keyspace
+                .clone()
+                .or(file.keyspace)
+                .unwrap_or(usable.map_or("bench", |it| it.0).to_owned()),
+            distribution: asked
+                .distribution
+                .or(file.distribution)
+                .unwrap_or(mix.usual_distribution()),
+            records: asked.records.or(file.records).unwrap_or(10_000),
+            value_bytes: asked.value_bytes.or(file.value_bytes).unwrap_or_default(),
+            connections: asked
+                .connections
+                .or(file.connections)
+                .unwrap_or(if spike.is_some() && takes_many { 256 } else { 32 }),
+            pipeline: asked.pipeline.or(file.pipeline).unwrap_or(1),
+            rates: asked.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
+            arrivals: asked.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
+            warm_up: asked.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
+            duration: asked.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
+            timeout: asked.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
+            thresholds: kept.chain(&asked.thresholds).copied().collect(),
+            not_checked: Vec::from_iter(
+                self.omits_faults.then(|| "the suite's faults, without --faults".to_owned()),
+            ),
+            unused: self.unused_keys.clone(),
+            suite,
+            speaks,
+            protocol,
+            mix,
+            spike,
+        };
+        benchmark.validate(asked.is_external)?;
+        self.add_faults(&mut benchmark)?;
+        benchmark.validate_periods(asked)?;
+        if let Some(spike) = spike {
+            let recovery =
+                Threshold::recovery(benchmark.duration.saturating_sub(spike.span().end) / 2);
+            if !benchmark.thresholds.iter().any(|it| it.replaces(&recovery)) {
+                benchmark.thresholds.push(recovery);
+            }
+        }
+        benchmark.unused.extend(self.unused_settings(&benchmark, asked).map(str::to_owned));
+        benchmark.suite.cluster.scale = None;
+        Ok(benchmark)
+    }
+
+    fn default_duration(&self, spike: Option<Spike>) -> Duration {
+        let of_faults = self.phases.as_ref().map_or(faults::DURATION, faults::working_time);
+        let of_faults = (!self.faults.is_empty()).then_some(of_faults);
+        let of_spike = spike.map(|it| it.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
+        of_faults.max(of_spike).unwrap_or(Duration::from_secs(3))
+    }
+
+    fn add_faults(&self, benchmark: &mut Benchmark) -> Result<(), Mistake> {
+        if self.faults.is_empty() {
+            return Ok(());
+        }
+        let suite = &mut benchmark.suite;
+        suite.phases =
+            faults::phases_of_step(self.phases.as_ref(), benchmark.warm_up, benchmark.duration)?;
+        suite.faults.clone_from(&self.faults);
+        suite.swarm = self.swarm;
+        suite.must_elect_within = self.must_elect_within;
+        validate_with_optional_workloads(suite)?;
+        suite.faults = self.faults.iter().filter(|it| !it.is_skipped(suite)).cloned().collect();
+        Ok(())
+    }
+
+    fn unused_settings(
+        &self,
+        benchmark: &Benchmark,
+        asked: &Options,
+    ) -> impl Iterator<Item = &'static str> + use<> {
+        let is_closed = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
+        let settings = [
+            (asked.is_external, "`cluster`, except for the kind of server"),
+            (self.cluster.scale.is_some(), "`cluster.scale`"),
+            (self.phases.is_some() && self.faults.is_empty(), "`phases`"),
+            (is_closed && benchmark.arrivals == Intervals::Poisson, "`arrivals`"),
+        ];
+        settings.into_iter().filter_map(|(is_unused, name)| is_unused.then_some(name))
+    }
+
+    fn suite(&self) -> Suite {
+        let [warm_up, faults, recovery, quiesce] = [Duration::ZERO; 4];
+        Suite {
+            explore_workloads: Vec::new(),
+            suite: self.suite.clone(),
+            about: self.about.clone(),
+            variables: std::collections::BTreeMap::new(),
+            found_by: None,
+            known_failures: Vec::new(),
+            bug: self.bug,
+            cluster: self.cluster.clone(),
+            workloads: Vec::new(),
+            phases: Phases { warm_up, faults, recovery, quiesce },
+            timeouts: self.timeouts.clone(),
+            must_recover: false,
+            must_elect_within: None,
+            background_work: None,
+            accept_first_start_failures: false,
+            expect_recovery: None,
+            swarm: false,
+            pcap: false,
+            record: None,
+            faults: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The faults of a benchmark: which settings they need, and when they happen in its only step.
+//!
+//! The phases of a suite lie within the measured time, so that its `warm-up` is the period before the faults. Without
+//! phases, faults may happen at any time of the step.
+
+use std::time::Duration;
+
+use anyhow::{Result, bail, ensure};
+
+use super::Benchmark;
+use crate::plan::Plan;
+use crate::plan::fault::FaultAct as _;
+use crate::plan::scenario::{ScenarioStep, Trigger};
+use crate::plan::suite::{Mistake, Phases, steps};
+
+/// The length of a step with faults, unless it has phases or a `duration`.
+pub(super) const DURATION: Duration = Duration::from_secs(20);
+
+/// Returns the time in which the clients of a suite work.
+pub(super) fn working_time(phases: &Phases) -> Duration {
+    [phases.warm_up, phases.faults, phases.recovery]
+        .into_iter()
+        .fold(Duration::ZERO, Duration::saturating_add)
+}
+
+/// Returns the phases of a step that is measured for `duration` after `warm_up`. `given` are those of the file.
+pub(super) fn phases_of_step(
+    given: Option<&Phases>,
+    warm_up: Duration,
+    duration: Duration,
+) -> Result<Phases, Mistake> {
+    let (before, faults) = given.map_or((Duration::ZERO, duration), |it| (it.warm_up, it.faults));
+    let end = before.saturating_add(faults);
+    let Some(recovery) = duration.checked_sub(end) else {
+        let message = format!("must be at least {end:?}, when the phase `faults` ends");
+        return Err(Mistake::at(steps!["bench", "duration"], message));
+    };
+    let quiesce = given.map_or(Duration::from_secs(10), |it| it.quiesce);
+    Ok(Phases { warm_up: warm_up + before, faults, recovery, quiesce })
+}
+
+impl Benchmark {
+    /// Draws the plan of its cluster and its faults. *Errors*: a fault needs the clients of a run.
+    pub(crate) fn plan(&self, seed: u64) -> Result<Plan> {
+        let plan = Plan::resolve(self.suite.clone(), seed);
+        let left_out = plan.left_out().join(", ");
+        ensure!(
+            left_out.is_empty(),
+            "the step has no room for {left_out}: raise `duration`, or move it"
+        );
+        for fault in &plan.faults {
+            let steps = fault.act.scenario().map_or(&[][..], |it| &it.steps);
+            let needed = steps.iter().find_map(|step| match step {
+                ScenarioStep::Await(Trigger::Operations { .. }) => Some("await: operations"),
+                ScenarioStep::PauseClients(_) => Some("pause-clients"),
+                _ => None,
+            });
+            if let Some(key) = needed.or(fault.after_operations.map(|_| "after-operations")) {
+                bail!(
+                    "faults[{}] uses `{key}`, which needs the clients of `schism run`; use `at` or `sleep` in a benchmark",
+                    fault.spec
+                );
+            }
+        }
+        Ok(plan)
+    }
+}

@@ -1,0 +1,95 @@
+//! The test of recovery from overload: a rate, a spike above the server's capacity, and the first rate again.
+//!
+//! Source: Bronson, Aghayev, Charapko and Zhu, "Metastable Failures in Distributed Systems", HotOS 2021.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::str::FromStr;
+use std::time::Duration;
+
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use serde::Deserialize;
+
+use crate::plan::suite::{DURATION_MAX, HIGHEST_OPEN, Moment, Rate};
+use crate::plan::words::duration_or_seconds;
+
+/// The shortest time before the spike, of the spike, and after it.
+const PART_MIN: Duration = Duration::from_secs(1);
+
+/// A time within a step in which the rate is higher.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(
+    default,
+    deny_unknown_fields,
+    expecting = "a map such as { rate: 5000, at: 5s, lasting: 10s }"
+)]
+pub(crate) struct Spike {
+    pub(crate) rate: u32,
+    /// Counts from the end of the warm-up.
+    #[serde(with = "duration")]
+    at: Duration,
+    #[serde(with = "duration")]
+    lasting: Duration,
+}
+
+impl Default for Spike {
+    fn default() -> Spike {
+        Spike { rate: 0, at: Duration::from_secs(5), lasting: Duration::from_secs(10) }
+    }
+}
+
+impl Spike {
+    /// The time after the spike, unless the step has a `duration`.
+    pub(super) const AFTER: Duration = Duration::from_secs(20);
+
+    pub(crate) fn span(&self) -> Range<Duration> {
+        self.at..self.at.saturating_add(self.lasting)
+    }
+
+    /// Returns the rate over a whole step, which has the rate `base` otherwise.
+    pub(crate) fn over(&self, base: u32, warm_up: Duration) -> Rate {
+        const STEP: Duration = Duration::from_nanos(1);
+        let Range { start, end } = self.span();
+        let points =
+            [(start, base), (start + STEP, self.rate), (end, self.rate), (end + STEP, base)];
+        Rate::Ramp(BTreeMap::from(points.map(|(at, rate)| (Moment(warm_up + at), rate.into()))))
+    }
+
+    /// Returns why it does not fit a step with this rate and duration.
+    pub(super) fn mistake(&self, base: u32, duration: Duration) -> Option<String> {
+        if self.rate <= base || f64::from(self.rate) > HIGHEST_OPEN {
+            return Some(format!(
+                "its `rate` must be above the step's {base}/s, and at most {HIGHEST_OPEN}/s"
+            ));
+        }
+        if self.at < PART_MIN || self.lasting < PART_MIN || self.span().end > DURATION_MAX {
+            return Some(
+                "`at` and `lasting` must be at least 1s, and together at most 7 days".to_owned(),
+            );
+        }
+        let least = self.span().end + 2 * PART_MIN;
+        (duration < least)
+            .then(|| format!("leaves no time to recover: `duration` must be at least {least:?}"))
+    }
+}
+
+impl FromStr for Spike {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Spike, String> {
+        let mut spike = Spike::default();
+        for setting in text.split(',').map(str::trim) {
+            match setting.split_once('=').unwrap_or(("rate", setting)) {
+                ("at", time) => spike.at = duration_or_seconds(time)?,
+                ("lasting", time) => spike.lasting = duration_or_seconds(time)?,
+                ("rate", rate) if let Ok(rate) = rate.parse() => spike.rate = rate,
+                _ => {
+                    return Err(
+                        "a spike is written like 5000, or 5000,at=5s,lasting=10s".to_owned()
+                    );
+                }
+            }
+        }
+        Ok(spike)
+    }
+}

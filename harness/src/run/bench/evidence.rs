@@ -1,0 +1,73 @@
+//! What Passed needs besides the thresholds: operations succeeded, every node got its share, and a spike overloaded the
+//! server. Whatever is missing makes the verdict unknown.
+//!
+//! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.
+
+use checker::Verdict;
+use results::bench::{Check, NodeShare, Period, Recording, Step};
+
+/// A node must answer this part of its share at a rate that the cluster sustains, and else the second.
+const SHARE_MIN: f64 = 0.5;
+const SHARE_AT_SATURATION_MIN: f64 = 0.1;
+/// A smaller share of operations is left to chance, because connections take turns.
+const OPERATIONS_MIN: f64 = 10.0;
+
+/// Returns an unknown check for each thing that a step lacks.
+pub(super) fn missing_evidence(recording: &Recording) -> Vec<Check> {
+    let step = Step::of(recording);
+    let mut gaps = Vec::new();
+    if recording.service_times.count() == 0 {
+        gaps.push("no operation was answered".to_owned());
+    }
+    let is_paced = step.asked_per_second.is_some() && !step.saturated;
+    let least = if is_paced { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
+    for node in recording.nodes.iter().filter(|_| recording.nodes.len() > 1) {
+        let name = &node.name;
+        if node.was_unreachable {
+            gaps.push(format!("{name} took no connections for a while, so the figures are those of the other nodes"));
+        } else if let Some(shortfall) = shortfall(&recording.nodes, node, Period::Before, least) {
+            gaps.push(format!(
+                "{name} {shortfall}, so the figures hide it; if it is only slow, add connections"
+            ));
+        }
+    }
+    for spike in step.disturbances.iter().filter(|it| it.is_spike) {
+        if step.is_generator_busy() {
+            gaps.push(
+                "the spike overloaded the generator; lower its rate, or raise `pipeline`"
+                    .to_owned(),
+            );
+        } else if !spike.saturated {
+            gaps.push(
+                "the server kept up with the spike, so no overload was tested; raise its rate"
+                    .to_owned(),
+            );
+        }
+    }
+    let unknown =
+        |gap| Check { verdict: Verdict::Unknown, summary: format!("At {}: {gap}.", step.name()) };
+    gaps.into_iter().map(unknown).collect()
+}
+
+/// Returns what the figures of a step do not cover, although that may be intended.
+pub(super) fn not_checked(recording: &Recording) -> Vec<String> {
+    let gaps = recording.nodes.iter().filter_map(|node| {
+        let name = &node.name;
+        if node.connections == 0 {
+            return Some(format!("{name}, because there are fewer connections than nodes"));
+        }
+        let shortfall = shortfall(&recording.nodes, node, Period::After, SHARE_AT_SATURATION_MIN)?;
+        Some(format!("{name} after the faults, when it {shortfall}"))
+    });
+    gaps.collect()
+}
+
+/// Describes what `node` has answered in a period, if that is below the `least` part of its share.
+fn shortfall(nodes: &[NodeShare], node: &NodeShare, period: Period, least: f64) -> Option<String> {
+    let answered = node.answered[period as usize];
+    let all: u64 = nodes.iter().map(|it| it.answered[period as usize]).sum();
+    let connections: u32 = nodes.iter().map(|it| it.connections).sum();
+    let share = all as f64 * f64::from(node.connections) / f64::from(connections);
+    (share >= OPERATIONS_MIN && (answered as f64) < share * least)
+        .then(|| format!("answered {answered} of {all} operations instead of about {share:.0}"))
+}

@@ -1,0 +1,150 @@
+//! Injects the faults of a benchmark. They are a run without workloads, whose history tells the generator when each
+//! begins and ends.
+//!
+//! ```text
+//! generator   load ─► Loaded      ┌─► step, with its periods ──────────┐
+//!                       │       Start          ▲ Begin, End            ▼
+//! conductor             └─► timeline of the plan ─► history ─► checks of the faults
+//! ```
+
+use std::sync::{Arc, Mutex};
+
+use anyhow::Result;
+use checker::notes::{Fault, FaultBegin, Limits, Phase, RunNote as _};
+use checker::{Budget, Checker as _, Event, History, Kind, Reason, Verdict};
+use results::RunDirectory;
+use results::batch::Scope;
+use results::bench::Check;
+use results::events::Journal;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+use super::{Conclusion, Servers, Session};
+use crate::cluster::{Cluster, marks};
+use crate::plan::{Plan, aliases};
+use crate::run::clients::Clients;
+use crate::run::conductor::Conductor;
+use crate::run::evidence::fault_checker;
+use crate::run::evidence::service_log::ServiceLog;
+use crate::run::history::clock::Clock;
+use crate::run::history::recorder::{Observer, Recorder};
+use crate::run::judge::{judge_run, read_history};
+use crate::run::progress::Progress;
+use crate::run::supervisor::context::RunContext;
+use crate::run::timeline::container_workloads::ContainerWorkloads;
+
+/// What the nemesis tells the generator, in the order of their times.
+pub(super) enum FaultEvent {
+    /// The timeline begins.
+    Start,
+    /// A fault is requested, or has got its nodes.
+    Begin {
+        number: u64,
+        name: String,
+        at: Instant,
+    },
+    End {
+        number: u64,
+        at: Instant,
+    },
+}
+
+/// The generator's ends of the channels.
+pub(super) struct FaultLink {
+    pub(super) loaded: oneshot::Sender<()>,
+    pub(super) events: mpsc::UnboundedReceiver<FaultEvent>,
+}
+
+struct Forwarder(mpsc::UnboundedSender<FaultEvent>);
+
+impl Observer for Forwarder {
+    fn observe(&mut self, event: &Event) {
+        let at = Instant::now();
+        // A scenario only encloses the faults of its steps.
+        let fault = Fault::from_event(event).filter(|it| it.kind.as_deref() != Some("scenario"));
+        let forwarded = match fault {
+            Some(fault) if event.f.name() == FaultBegin::NAME => {
+                let kind = aliases::FAULTS.documented(fault.kind.as_deref().unwrap_or_default());
+                let name = format!("{kind} {}", fault.nodes.join(",")).trim_end().to_owned();
+                FaultEvent::Begin { number: fault.number, name, at }
+            }
+            Some(fault) if event.kind == Kind::Info => FaultEvent::End { number: fault.number, at },
+            _ if Phase::from_event(event).is_some_and(|it| it.name == Phase::WARM_UP) => {
+                FaultEvent::Start
+            }
+            _ => return,
+        };
+        // The step may be over.
+        let _ = self.0.send(forwarded);
+    }
+}
+
+/// A cluster that serves, with what a run needs besides.
+pub(super) struct FaultRun<'r> {
+    pub(super) plan: &'r Plan,
+    pub(super) directory: &'r RunDirectory,
+    pub(super) journal: &'r Journal,
+    pub(super) clients: &'r Clients,
+}
+
+impl FaultRun<'_> {
+    /// Measures `servers` under the faults of the plan, and stops the cluster.
+    pub(super) async fn measure(
+        &self,
+        mut cluster: Cluster,
+        session: Session,
+        servers: Servers,
+    ) -> Result<Conclusion> {
+        let FaultRun { plan, directory, journal, clients } = *self;
+        let (loaded, has_loaded) = oneshot::channel();
+        let (sender, events) = mpsc::unbounded_channel();
+        let measured = session.start_generator(servers, Some(FaultLink { loaded, events }));
+        if cluster.supervising(has_loaded).await?.is_err() {
+            return measured.await;
+        }
+        let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
+        let leader_watch = cluster.watch_leaders();
+        let clock = Clock::start();
+        journal.record_origin(clock.beginning().into_std(), clock.origin);
+        let recorder = Recorder::create(&directory.history(), clock)?;
+        let forwarder = Arc::new(Mutex::new(Forwarder(sender)));
+        recorder.observe(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
+        let progress = Progress::new(plan.faults.len());
+        progress.set_hidden(true);
+        let service = ServiceLog::new(&clients.workloads);
+        let run = RunContext {
+            plan,
+            clients,
+            directory,
+            progress: &progress,
+            recorder: &recorder,
+            service: &service,
+            session: None,
+        };
+        let mut conductor = Conductor::new(run, cluster, journal);
+        conductor.execute_phases(&ContainerWorkloads::default()).await?;
+        let mut conclusion = conductor.supervising(measured).await??;
+        drop(leader_watch);
+        conductor.stop(scrapers).await?;
+        let history = read_history(&directory.history())?;
+        conclusion.checks.extend(failed_checks(plan, &history));
+        conclusion.not_checked.extend(Scope::gaps_in(&history));
+        Ok(conclusion)
+    }
+}
+
+/// Returns the crashes and other violations in the history of the faults, and the evidence that it lacks.
+fn failed_checks(plan: &Plan, history: &History) -> Vec<Check> {
+    let mut findings = judge_run(plan, history, &Budget::default());
+    findings.retain(|it| !it.reasons().contains(&Reason::NoWorkload));
+    findings.push(fault_checker(plan).check(history));
+    let failed = findings.into_iter().filter(|it| it.verdict != Verdict::Valid);
+    let failed = failed.map(|it| Check {
+        verdict: it.verdict,
+        summary: format!("{}: {}.", it.checker, it.summary),
+    });
+    let gaps = history.notes_of::<Limits>().filter_map(|it| it.no_evidence);
+    failed
+        .chain(gaps.map(|gap| Check { verdict: Verdict::Unknown, summary: format!("{gap}.") }))
+        .collect()
+}

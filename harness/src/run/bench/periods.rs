@@ -1,0 +1,96 @@
+//! Follows the faults and the spike of a step while it is measured, and sorts its operations into their periods.
+
+use std::time::Duration;
+
+use results::bench::{Outcome, Period, Timeline};
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::time::Instant;
+
+use super::Session;
+use super::faults::FaultEvent;
+use super::step::processor_time;
+use crate::plan::bench::Spike;
+
+pub(super) struct Periods {
+    /// The end of the warm-up.
+    start: Instant,
+    pub(super) timeline: Timeline,
+    events: Option<UnboundedReceiver<FaultEvent>>,
+    spike: SpikeState,
+    report: fn(&str),
+}
+
+#[derive(Clone, Copy)]
+enum SpikeState {
+    Ahead(Spike),
+    /// With the generator's CPU time at its begin.
+    Active(Spike, Duration),
+    /// With the share of its time in which the generator was busy.
+    Over(f64),
+}
+
+impl Periods {
+    pub(super) fn new(
+        session: &Session,
+        rate: u32,
+        start: Instant,
+        events: Option<UnboundedReceiver<FaultEvent>>,
+    ) -> Periods {
+        Periods {
+            start,
+            timeline: Timeline::new(session.benchmark.duration, rate),
+            events,
+            spike: session.benchmark.spike.map_or(SpikeState::Over(0.0), SpikeState::Ahead),
+            report: session.report,
+        }
+    }
+
+    /// Adds an operation that was due in the measured time, and returns its period.
+    pub(super) fn record(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
+        self.catch_up(now);
+        self.timeline.record(due - self.start, outcome)
+    }
+
+    /// Takes over the begins and ends that have happened.
+    pub(super) fn catch_up(&mut self, now: Instant) {
+        while let Some(event) = self.events.as_mut().and_then(|it| it.try_recv().ok()) {
+            match event {
+                FaultEvent::Start => {}
+                FaultEvent::Begin { number, name, at } => {
+                    self.follow_spike(at);
+                    self.timeline.begin(number, name, at - self.start);
+                }
+                FaultEvent::End { number, at } => {
+                    self.follow_spike(at);
+                    self.timeline.end(number, at - self.start);
+                }
+            }
+        }
+        self.follow_spike(now);
+    }
+
+    fn follow_spike(&mut self, now: Instant) {
+        if let SpikeState::Ahead(spike) = self.spike
+            && now >= self.start + spike.span().start
+        {
+            let name = format!("spike to {}/s", spike.rate);
+            (self.report)(&format!("        {name}"));
+            self.timeline.begin(Timeline::SPIKE, name, spike.span().start);
+            self.spike = SpikeState::Active(spike, processor_time());
+        }
+        if let SpikeState::Active(spike, at_begin) = self.spike
+            && now >= self.start + spike.span().end
+        {
+            let span = spike.span();
+            self.timeline.end(Timeline::SPIKE, span.end);
+            let busy = processor_time().saturating_sub(at_begin);
+            self.spike =
+                SpikeState::Over(busy.div_duration_f64(span.end.saturating_sub(span.start)));
+        }
+    }
+
+    /// Returns the share of the spike in which the generator was busy.
+    pub(super) fn generator_busy(&self) -> f64 {
+        if let SpikeState::Over(busy) = self.spike { busy } else { 0.0 }
+    }
+}

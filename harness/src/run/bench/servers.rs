@@ -1,0 +1,122 @@
+//! The servers to which the generator connects: each node, or whichever is the primary.
+
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::select_ok;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+use workloads::bench::Protocol;
+
+use super::CONNECT_TIMEOUT;
+use crate::cluster::tasks::join_all;
+
+/// For so long, connections share the result of a search for the primary.
+const SEARCH_AGE_MAX: Duration = Duration::from_millis(50);
+/// How long a search after the first one waits for nodes that do not answer.
+const SEARCH_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The nodes of a benchmark.
+pub(crate) struct Servers {
+    /// The name and address of each.
+    pub(crate) nodes: Vec<(String, SocketAddr)>,
+    /// Whether replicas must get no requests.
+    pub(crate) avoids_replicas: bool,
+}
+
+/// Where some connections lead.
+#[derive(Clone)]
+pub(super) enum Server {
+    Node {
+        name: String,
+        address: SocketAddr,
+    },
+    /// Each new connection looks for the primary, and so follows a failover.
+    Primary(Rc<Primary>),
+}
+
+pub(super) struct Primary {
+    protocol: Protocol,
+    candidates: Vec<SocketAddr>,
+    /// The time and result of the last search.
+    found: Mutex<(Instant, Option<SocketAddr>)>,
+}
+
+impl Servers {
+    /// Returns the servers that take requests. If they are all replicas, their errors will tell.
+    pub(super) async fn select(&self, protocol: &Protocol) -> Vec<Server> {
+        let mut nodes = self.nodes.clone();
+        if self.avoids_replicas && nodes.len() > 1 {
+            let roles = nodes.iter().map(async |(_, address)| {
+                matches!(
+                    timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await,
+                    Ok(Ok(true))
+                )
+            });
+            let mut roles = join_all(roles).await.into_iter();
+            nodes.retain(|_| roles.next() == Some(false));
+            match nodes[..] {
+                [] => nodes.clone_from(&self.nodes),
+                [(_, address)] => {
+                    return vec![Server::Primary(Rc::new(Primary {
+                        protocol: protocol.clone(),
+                        candidates: self.nodes.iter().map(|it| it.1).collect(),
+                        found: Mutex::new((Instant::now(), Some(address))),
+                    }))];
+                }
+                _ => {}
+            }
+        }
+        nodes.into_iter().map(|(name, address)| Server::Node { name, address }).collect()
+    }
+}
+
+impl Server {
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Server::Node { name, .. } => name,
+            Server::Primary(_) => "the primary",
+        }
+    }
+
+    /// Returns the address that was last known.
+    pub(super) async fn known_address(&self) -> io::Result<SocketAddr> {
+        match self {
+            Server::Node { address, .. } => Ok(*address),
+            Server::Primary(primary) => primary
+                .found
+                .lock()
+                .await
+                .1
+                .ok_or_else(|| io::Error::other("no node is the primary")),
+        }
+    }
+
+    /// Returns the address for a connection that was lost.
+    pub(super) async fn current_address(&self) -> io::Result<SocketAddr> {
+        if let Server::Primary(primary) = self {
+            let mut found = primary.found.lock().await;
+            if found.0.elapsed() > SEARCH_AGE_MAX {
+                let address = timeout(SEARCH_TIMEOUT, primary.search()).await.ok().flatten();
+                *found = (Instant::now(), address);
+            }
+        }
+        self.known_address().await
+    }
+}
+
+impl Primary {
+    /// Returns the first node to answer that it is no replica.
+    async fn search(&self) -> Option<SocketAddr> {
+        let questions = self.candidates.iter().map(|&address| {
+            let is_replica = self.protocol.is_replica(address);
+            is_replica
+                .map(move |it| matches!(it, Ok(false)).then_some(address).ok_or(()))
+                .boxed_local()
+        });
+        select_ok(questions).await.ok().map(|(address, _)| address)
+    }
+}
