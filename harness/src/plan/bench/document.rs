@@ -196,7 +196,7 @@ impl Document {
             cluster: self.cluster.clone(),
             workloads: Vec::new(),
             phases: Phases { warm_up, faults, recovery, quiesce },
-            timeouts: self.timeouts.clone(),
+            timeouts: self.timeouts,
             must_recover: false,
             must_elect_within: None,
             background_work: None,

@@ -45,7 +45,7 @@ fn a_stored_baseline_decides_unless_it_is_from_another_machine_or_load() {
 fn two_builds_alternate_and_the_slower_one_fails() {
     require::target(&["python3"]);
     let scratch = Scratch::new();
-    let server = include_str!("../../../benches/gate/server.py");
+    let server = include_str!("../../../benches/gate/known_delay.py");
     scratch.write("fast.py", server);
     scratch.write("slow.py", &server.replace("FACTOR = 1.0", "FACTOR = 10.0"));
     scratch.write("b.yaml", include_str!("../../../benches/gate/bench.yaml"));

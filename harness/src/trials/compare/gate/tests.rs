@@ -18,6 +18,7 @@ fn round(us: f64) -> Bench {
     let mut bench = Bench { verdict: Valid, checks: Vec::new(), ..RECORDED.clone() };
     let step = &mut bench.steps[0];
     step.due = 1000;
+    step.troubles = results::bench::Troubles::default();
     step.generator_busy = 0.1;
     step.latency_us.p50 = Some(us as u64);
     step.latency_us.p99 = Some(us as u64);

@@ -1,4 +1,4 @@
-"""A server with GET and SET whose replies take a known time. Usage: server.py IP PORT"""
+"""A server with GET and SET whose replies take a known time. Usage: known_delay.py IP PORT"""
 
 import asyncio
 import random
