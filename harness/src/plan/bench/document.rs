@@ -65,7 +65,7 @@ impl Document {
             faults: if with_faults { suite.faults } else { Vec::new() },
             swarm: with_faults && suite.swarm,
             must_elect_within: suite.must_elect_within.filter(|_| with_faults),
-            unused_keys: unused.map(|it| format!("`{it}`")).collect(),
+            unused_keys: unused.map(str::to_owned).collect(),
         }
     }
 
@@ -175,10 +175,10 @@ impl Document {
     ) -> impl Iterator<Item = &'static str> + use<> {
         let is_closed = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
         let settings = [
-            (asked.is_external, "`cluster`, except for the kind of server"),
-            (self.cluster.scale.is_some(), "`cluster.scale`"),
-            (self.phases.is_some() && self.faults.is_empty(), "`phases`"),
-            (is_closed && benchmark.arrivals == Intervals::Poisson, "`arrivals`"),
+            (asked.is_external, "cluster (except for the kind of server)"),
+            (self.cluster.scale.is_some(), "cluster.scale"),
+            (self.phases.is_some() && self.faults.is_empty(), "phases"),
+            (is_closed && benchmark.arrivals == Intervals::Poisson, "arrivals"),
         ];
         settings.into_iter().filter_map(|(is_unused, name)| is_unused.then_some(name))
     }
