@@ -31,7 +31,7 @@ Examples:
   schism compare monday/sweep/latest runs/sweep/latest
 
 Exit codes: 0 no difference found, or only better; 1 the second side violates properties more often
-or is slower; 2 it violated a property more often, which may be chance, half of its runs are
+or is slower; 2 it looks worse, which may be chance, half of its runs are
 unknown, a side has under three runs, or the time limit was reached; 254 wrong usage, 255 the harness failed.";
 
 /// Arguments of `schism compare`
@@ -215,7 +215,10 @@ pub(super) fn headline(comparison: &Comparison) -> String {
         Change::Unclear if comparison.promises.iter().any(|it| it.change == Change::Unclear) => {
             "Unknown: a property was violated more often, which may be chance; compare more runs"
         }
-        Change::Unclear => "Unknown: too few runs",
+        Change::Unclear if comparison.lacks_runs() => "Unknown: too few runs",
+        Change::Unclear => {
+            "Unknown: a figure looks much worse, but the runs vary too much; compare more runs"
+        }
     };
     let [before, after] = comparison.runs;
     let sentence = format!("{result} (runs: {before} before, {after} after).");
@@ -278,7 +281,8 @@ fn figure_row(of: &FigureChange) -> [String; 5] {
     let change = match of.change {
         Change::Worse => "worse",
         Change::Better => "better",
-        Change::None | Change::Unclear => "",
+        Change::Unclear => "not significant",
+        Change::None => "",
     };
     [name, before, after, ratio, change.to_owned()]
 }

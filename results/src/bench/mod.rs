@@ -206,7 +206,9 @@ impl Step {
 
     /// Whether the server kept up with the step, within the thresholds.
     pub fn is_sustained(&self) -> bool {
-        !self.saturated && !self.missed_threshold && self.latency_us.count > 0
+        // A closed loop is never saturated.
+        let fails = self.periods.is_empty() && load::is_notable(self.troubles.failed, self.due);
+        !self.saturated && !fails && !self.missed_threshold && self.latency_us.count > 0
     }
 
     /// Returns the steps that were sustained, unless most steps at the same rate were not.

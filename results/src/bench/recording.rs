@@ -49,7 +49,7 @@ pub struct NodeShare {
     pub connections: u32,
     /// Successful operations, by [`Period`]. Without faults and a spike, all are in the first.
     pub answered: [u64; 3],
-    /// Whether it took no connection for a while, before any fault.
+    /// Whether it took no connection or answered nothing for a while, before any fault.
     pub was_unreachable: bool,
 }
 
@@ -78,7 +78,8 @@ impl Recording {
         match period {
             Some(period) => self.timeline.as_ref().map(|it| it.sample(period)).unwrap_or_default(),
             None => Sample {
-                duration: self.duration + self.queue_growth,
+                duration: self.duration,
+                queue_growth: self.queue_growth,
                 answered: self.latencies(),
                 unsuccessful: self.troubles.failed + self.troubles.shed,
                 estimated: self.estimates.all().sum(),

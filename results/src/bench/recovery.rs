@@ -39,7 +39,7 @@ pub struct Disturbance {
     pub end_ms: u64,
     /// Whether it includes the spike.
     pub is_spike: bool,
-    /// Whether operations failed meanwhile, or their queue grew.
+    /// Whether operations failed meanwhile, or their queue grew or was long.
     pub saturated: bool,
     /// Measured and estimated latencies of the operations that were due meanwhile. Only the first 12 have them.
     pub latency_us: Option<Percentiles>,
@@ -117,13 +117,30 @@ impl Timeline {
         // The last operations may have been in flight when a fault began.
         let settled = &bins[..bins.len() - tenth];
         let unsuccessful: u64 = settled.iter().map(|it| it.unsuccessful).sum();
-        let fastest = |bins: &[Bin]| {
-            let used = bins.iter().filter(|it| !it.latencies.is_empty());
-            Duration::from_micros(used.map(|it| it.latencies.min()).min().unwrap_or(0))
-        };
-        let growth = fastest(&bins[bins.len() - tenth..]).saturating_sub(fastest(&bins[..tenth]));
         load::is_notable(unsuccessful, settled.iter().map(Bin::due).sum())
-            || growth > span.end.saturating_sub(span.start).mul_f64(1.0 - KEEPS_UP)
+            || self.queue_growth(span) > span.end.saturating_sub(span.start).mul_f64(1.0 - KEEPS_UP)
+    }
+
+    /// Returns by how much the wait of the fastest operations grew over `span`.
+    pub(super) fn queue_growth(&self, span: &Range<Duration>) -> Duration {
+        let bins = &self.bins[self.bins_within(span)];
+        let tenth = bins.len().div_ceil(10);
+        let fastest = |bins: &[Bin]| {
+            bins.iter().filter(|it| !it.latencies.is_empty()).map(|it| it.latencies.min()).min()
+        };
+        let ends = fastest(&bins[bins.len() - tenth..]).zip(fastest(&bins[..tenth]));
+        let growth =
+            Duration::from_micros(ends.map_or(0, |(last, first)| last.saturating_sub(first)));
+        growth * bins.len() as u32 / (bins.len() - tenth).max(1) as u32
+    }
+
+    /// Whether a tenth of the operations of a segment waited longer than before by a tenth of its length. That shows
+    /// an overload even if the server serves the latest requests first.
+    fn has_long_waits(&self, segment: usize) -> bool {
+        let p90 = |segment| self.sample_of_segment(segment)?.plotted().percentiles().p90;
+        let Range { start, end } = self.segment(segment);
+        let longer = p90(segment).zip(p90(0)).map(|(now, before)| now.saturating_sub(before));
+        longer.is_some_and(|us| Duration::from_micros(us) > end.saturating_sub(start) / 10)
     }
 
     /// Returns the figures of each disturbance.
@@ -144,7 +161,7 @@ impl Timeline {
                 begin_ms: ms(during.start),
                 end_ms: ms(during.end),
                 is_spike: faults().any(|(number, _)| *number == Timeline::SPIKE),
-                saturated: self.is_saturated(&during),
+                saturated: self.is_saturated(&during) || self.has_long_waits(2 * index + 1),
                 latency_us: self
                     .sample_of_segment(2 * index + 1)
                     .map(|it| it.plotted().percentiles()),

@@ -23,8 +23,9 @@ use crate::latency::percentiles::Latencies;
 const BINS_MAX: u32 = 600;
 /// The width of a bin is a multiple of this.
 const BIN_UNIT: Duration = Duration::from_millis(50);
-/// A bin has room for a median.
+/// A bin has room for a median, at rates from [`RATE_MIN`] on. Wider ones would miss short faults.
 const BIN_OPERATIONS_MIN: u32 = 20;
+const RATE_MIN: u32 = 100;
 /// So many disturbances have histograms of their own. Later ones share theirs.
 pub(super) const DISTURBANCES_MAX: usize = 12;
 
@@ -58,6 +59,8 @@ pub enum Outcome {
 pub struct Sample {
     /// The length of that part.
     pub duration: Duration,
+    /// By how much longer than that the server needed for them.
+    pub queue_growth: Duration,
     /// The latencies of those that succeeded.
     pub answered: Latencies,
     /// How many failed or were shed.
@@ -136,8 +139,8 @@ impl Timeline {
 
     /// Creates the timeline of a step with `rate` operations a second.
     pub fn new(duration: Duration, rate: u32) -> Timeline {
-        let narrowest =
-            (duration / BINS_MAX).max(Duration::from_secs(1) * BIN_OPERATIONS_MIN / rate.max(1));
+        let narrowest = (duration / BINS_MAX)
+            .max(Duration::from_secs(1) * BIN_OPERATIONS_MIN / rate.max(RATE_MIN));
         let bin_width = BIN_UNIT * narrowest.div_duration_f64(BIN_UNIT).ceil() as u32;
         let latencies = Histogram::new(1).expect("one digit is supported");
         let bin = Bin { latencies, answered: 0, unsuccessful: 0 };
@@ -219,6 +222,7 @@ impl Timeline {
         let parts = || (0..self.samples.len()).filter(is_in).map(|it| &self.samples[it]);
         let segments = (0..=self.boundaries.len()).filter(is_in).map(|it| self.segment(it));
         Sample {
+            queue_growth: segments.clone().map(|it| self.queue_growth(&it)).sum(),
             duration: segments.map(|it| it.end.saturating_sub(it.start)).sum(),
             answered: parts().map(|it| &it.answered).sum(),
             unsuccessful: parts().map(|it| it.unsuccessful).sum(),

@@ -24,9 +24,9 @@ use super::result::{Reporter, ResultOptions};
 use super::run::until_signal;
 use super::{Failure, command_line, exit_code, ground, print_error, say, style};
 use crate::cluster::tier::Tier;
-use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
 use crate::plan::seed::Seed;
+use crate::plan::{Plan, aliases};
 use crate::run::bench::{Conclusion, Servers, Session};
 
 const EXAMPLES: &str = "\
@@ -39,7 +39,7 @@ Examples:
   schism bench --policy siblings -n 3 -r 1 -w 2    with other quorums, and vector clocks
   schism bench etcd --mix b --rates 1000,2000 --thresholds p99=20ms
   schism bench redis --address 127.0.0.1:6379 --rates closed-loop --pipeline 16
-  schism bench etcd --faults --rates 500 --thresholds during.p99=3s,recovery=5s
+  schism bench etcd --faults --rates 500 --timeout 10s --thresholds recovery=5s
   schism bench --rates 1000 --spike 50000          whether it recovers from overload
   schism bench mine.yaml --baseline old/server --tolerance p99=10%
   schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
@@ -264,7 +264,29 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
         ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
         ("steps", format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64())),
     ];
-    described.map(|(name, text)| (name.to_owned(), text)).into()
+    let timeout = ("timeout", format!("{:?}", benchmark.timeout));
+    let spike = benchmark.spike.map(|it| {
+        ("spike", format!("{}/s from {:?} to {:?}", it.rate, it.span().start, it.span().end))
+    });
+    let all = described
+        .into_iter()
+        .chain([timeout])
+        .chain(spike)
+        .chain(faults(benchmark).map(|it| ("faults", it)));
+    all.map(|(name, text)| (name.to_owned(), text)).collect()
+}
+
+/// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
+fn faults(benchmark: &Benchmark) -> Option<String> {
+    let suite = &benchmark.suite;
+    let kinds =
+        suite.faults.iter().map(|it| aliases::FAULTS.documented(it.kind())).unique().join(", ");
+    let settings =
+        serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
+    let checksum = settings
+        .iter()
+        .fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(u32::from(*byte)));
+    Some(format!("{kinds} (settings {checksum:08x})"))
 }
 
 /// Resolves `--address`, and makes `protocol` use any TLS settings and password.

@@ -94,6 +94,10 @@ impl Threshold {
         self.period.is_some() || matches!(self.limit, Limit::Recovery(_))
     }
 
+    pub(crate) fn limits_errors(&self) -> bool {
+        matches!(self.limit, Limit::Errors(_))
+    }
+
     /// Whether every step must meet it. Throughput is asked only of the fastest.
     pub(crate) fn is_for_each_step(self) -> bool {
         !matches!(self.limit, Limit::Throughput(_))
@@ -147,7 +151,7 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome 
         }
         Some(value) if due < needed => format!("at least {value:?}"),
         Some(value) => format!("{value:?}"),
-        None => "an operation without an answer".to_owned(),
+        None => "an operation that failed or exceeded `timeout`".to_owned(),
     };
     (Some(is_met), format!("{percentile} is {value}; the limit is {limit:?}"))
 }
@@ -181,7 +185,8 @@ fn throughput(sample: &Sample, least: u32) -> Outcome {
     if sample.duration.is_zero() {
         return (None, "the period is empty, so it has no throughput".to_owned());
     }
-    let rate = sample.answered.count() as f64 / sample.duration.as_secs_f64();
+    let rate =
+        sample.answered.count() as f64 / (sample.duration + sample.queue_growth).as_secs_f64();
     let is_met = rate >= f64::from(least) * (1.0 - TOLERANCE);
     (Some(is_met), format!("throughput is {rate:.0}/s; the minimum is {least}/s, within 0.5%"))
 }

@@ -241,7 +241,7 @@ impl Session {
         let fastest = fastest.expect("a benchmark has a rate");
         let others = self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
         checks.extend(others.map(|threshold| threshold.check(fastest)));
-        checks.extend(steps.iter().flat_map(evidence::missing_evidence));
+        checks.extend(steps.iter().flat_map(|it| evidence::missing_evidence(&self.benchmark, it)));
         checks
     }
 
@@ -250,6 +250,11 @@ impl Session {
         let has_reads = reads.into_iter().any(|it| self.benchmark.mix.has(it));
         let unread = (!has_reads)
             .then(|| "whether writes are stored, because the mix has no reads".to_owned());
-        steps.iter().flat_map(evidence::not_checked).unique().chain(unread).collect()
+        steps
+            .iter()
+            .flat_map(|it| evidence::not_checked(&self.benchmark, it))
+            .unique()
+            .chain(unread)
+            .collect()
     }
 }

@@ -12,7 +12,6 @@ use workloads::bench::{Kind, Operations, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
-use super::evidence::missing_evidence;
 use super::faults::FaultEvent;
 use super::stalls::Probing;
 use super::step::Measurement;
@@ -227,13 +226,19 @@ async fn throughput_is_the_rate_at_which_the_operations_that_were_due_succeed() 
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_the_other_one_stands_in_for_makes_the_verdict_unknown() {
-    let gaps = |delay_ms: u32| {
-        missing_evidence(&measure(&|request, sent_ms| {
-            sent_ms + if request.node == 0 { 20 } else { delay_ms }
-        }))
-        .len()
+    let verdict = |delay_ms: u32, from_ms: u32| {
+        let is_slow = |request: InFlight, sent_ms| request.node == 1 && sent_ms >= from_ms;
+        let file = file_with("duration: 10s, timeout: 1m, thresholds: { errors: 0 }", "");
+        measure_file(&file, None, &|request, sent_ms| {
+            sent_ms + if is_slow(request, sent_ms) { delay_ms } else { 20 }
+        })
+        .1
     };
-    assert_eq!([20, 30, 1000].map(gaps), [0, 0, 1]);
+    assert_eq!(
+        [20, 30, 1000].map(|it| verdict(it, 0)),
+        [Verdict::Valid, Verdict::Valid, Verdict::Unknown]
+    );
+    assert_eq!(verdict(5000, 8000), Verdict::Unknown, "it hangs only at the end");
 }
 
 #[tokio::test(start_paused = true)]
@@ -285,6 +290,11 @@ async fn only_a_server_that_is_overloaded_and_recovers_passes_a_spike() {
         measure_file(&file, None, reply_time).1
     };
     assert_eq!(verdict(&queue(|_| 400)), Verdict::Valid);
+    let healthy = queue(|_| 400);
+    let one_hangs = |request: InFlight, sent_ms| {
+        if request.node == 1 && sent_ms > 4000 { sent_ms + 1900 } else { healthy(request, sent_ms) }
+    };
+    assert_eq!(verdict(&one_hangs), Verdict::Invalid, "the other node hides it");
     assert_eq!(verdict(&queue(|_| 100)), Verdict::Unknown, "the spike is within its capacity");
     assert_eq!(verdict(&queue(|_| 1200)), Verdict::Unknown, "the first rate is beyond it");
     assert_eq!(

@@ -30,6 +30,9 @@ use crate::run::clients::arrivals::{LATE, Times};
 
 /// A step has intervals of about a second, but no more than so many.
 const INTERVALS_MAX: u64 = 60;
+/// A node is unreachable if it answers nothing for so long, while each node could have answered so many operations.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
+const SILENT_OPERATIONS_MAX: u64 = 10;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 pub(super) struct Measurement<'s> {
@@ -44,6 +47,8 @@ pub(super) struct Measurement<'s> {
     next_report: Instant,
     recording: Recording,
     pub(super) stalls: Stalls,
+    /// When each node last answered, and how many operations all had answered by then.
+    last_answers: Vec<(Instant, u64)>,
     queue: QueueGrowth,
     periods: Option<Periods>,
 }
@@ -81,6 +86,7 @@ impl<'s> Measurement<'s> {
             processor_at_start: processor_time(),
             next_report: start + REPORT_EVERY,
             stalls: Stalls::new(start),
+            last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
             periods: with_periods.map(|rate| Periods::new(session, rate, start + warm_up, faults)),
             recording: Recording {
@@ -198,6 +204,7 @@ impl Demand for Measurement<'_> {
         self.operations.complete(flight.operation, true);
         self.recording.completed += u64::from(self.measured.contains(&now));
         let Some(interval) = self.interval_of(flight.due) else { return };
+        self.last_answers[flight.node] = (now, self.recording.completed);
         let latency = now - flight.due;
         let period = self.add_to_period(flight.due, Outcome::Answered(latency), now);
         self.queue.record(flight.operation.kind, flight.due - self.measured.start, latency);
@@ -225,6 +232,15 @@ impl Demand for Measurement<'_> {
     fn tick(&mut self, now: Instant) {
         self.shed(now);
         self.follow_periods(now);
+        let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;
+        for node in 0..self.last_answers.len() {
+            let (time, completed) = self.last_answers[node];
+            let is_silent =
+                now > time + SILENCE_MAX && self.recording.completed > completed + expected;
+            if is_silent && self.recording.nodes[node].connections > 0 {
+                self.note_unreachable(node, now);
+            }
+        }
         if now >= self.next_report {
             self.next_report = now + REPORT_EVERY;
             let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());

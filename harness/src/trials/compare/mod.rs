@@ -31,6 +31,9 @@ pub(crate) use self::turns::Turns;
 const CHANCE: f64 = 0.05;
 /// A promise that looks broken more often is worth more runs if this is the probability of chance, or less.
 const SUSPICIOUS: f64 = 0.2;
+/// So is a latency, or a rate, whose ratio is beyond these.
+const LATENCY_RATIO_MAX: f64 = 3.0;
+const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
 
 /// How two sides differ in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,6 +86,16 @@ pub(crate) struct Comparison {
     pub(crate) missing_figures: BTreeSet<Figure>,
 }
 
+impl FigureChange {
+    /// Whether the estimate is so bad that a wide interval must not pass for no difference.
+    fn looks_much_worse(&self) -> bool {
+        let is_latency = self.figure.quantity.is_latency();
+        self.ratio.is_some_and(|it| {
+            if is_latency { it.value > LATENCY_RATIO_MAX } else { it.value < RATE_RATIO_MIN }
+        })
+    }
+}
+
 impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
     pub(crate) fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
@@ -102,7 +115,14 @@ impl Comparison {
         let pairs = pair(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::of(&before, &after, pairs);
+        let mut comparison = Comparison::of(&before, &after, pairs);
+        for figure in comparison
+            .figures
+            .iter_mut()
+            .filter(|it| it.change == Change::None && it.looks_much_worse())
+        {
+            figure.change = Change::Unclear;
+        }
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)

@@ -74,6 +74,12 @@ fn what_could_not_be_compared_is_unknown_or_listed_as_not_checked() {
         .map(|(name, factor)| runs(&workspace.path(name), 1, factor, "valid"));
     assert!(compare(&fast, &slow, 2).starts_with("Unknown: too few runs"));
 
+    for (name, factor) in [("a", 5.0), ("b", 50.0), ("c", 500.0)] {
+        runs(&workspace.path("varying").join(name), 1, factor, "valid");
+    }
+    let steady = runs(&workspace.path("steady"), 3, 1.0, "valid");
+    assert!(compare(&steady, &workspace.path("varying"), 2).starts_with("Unknown: a figure looks"));
+
     for side in ["before", "after"] {
         runs(&workspace.path(side), 3, 1.0, "valid");
     }

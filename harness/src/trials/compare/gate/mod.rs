@@ -19,7 +19,7 @@ pub(crate) use self::tolerance::{ROUNDS_MAX, Tolerance};
 use super::{CHANCE, Ratio};
 
 /// The keys of a benchmark's configuration that must equal those of its baseline.
-const LOAD_KEYS: [&str; 3] = ["connections", "load", "steps"];
+const LOAD_KEYS: [&str; 6] = ["connections", "load", "steps", "timeout", "faults", "spike"];
 /// Failed operations are in no percentile. If their share rises by so much, the gate is unknown, and by the second fails.
 const FAILURES_UNKNOWN: f64 = 0.001;
 const FAILURES_INVALID: f64 = 0.01;
@@ -87,7 +87,7 @@ impl Rounds<'_> {
         let new = &self.candidate[0];
         let rates = |it: &Bench| it.steps.iter().map(Step::name).join(", ");
         let obstacles = self.baseline.iter().flat_map(|old| {
-            let setting = |it: &Bench, key| it.run.configuration.get(key).cloned().unwrap_or_default();
+            let setting = |it: &Bench, key: &str| it.run.configuration.get(key).map_or(format!("no {key}"), String::clone);
             let settings = LOAD_KEYS.map(|key| [setting(old, key), setting(new, key)]);
             let other = settings.into_iter().chain([[rates(old), rates(new)]]).find(|[old, new]| old != new);
             let other_load = other.map(|[old, new]| format!("The baseline had another load: {old}, instead of {new}."));

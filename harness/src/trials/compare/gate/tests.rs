@@ -127,6 +127,10 @@ fn equal_latencies_pass_only_if_the_rounds_are_comparable_and_did_their_work() {
         it.checks.push(Check { verdict: Invalid, summary: "Node n1 exited.".to_owned() });
     };
     assert_eq!(verdict(false, same, same), Valid);
+    assert_eq!(
+        verdict(false, |it| drop(it.run.configuration.insert("spike".into(), "9/s".into())), same),
+        Unknown
+    );
     assert_eq!([false, true].map(|allows| verdict(allows, moved, same)), [Unknown, Valid]);
     assert_eq!([verdict(false, crashed, same), verdict(false, same, crashed)], [Unknown, Invalid]);
     assert_eq!(verdict(false, |it| it.steps[0].asked_per_second = Some(7), same), Unknown);

@@ -131,6 +131,12 @@ impl FromStr for Tolerance {
                 )),
             }
         });
-        Ok(Tolerance { metric: metric.transpose()?, percent })
+        let metric = metric.transpose()?;
+        if percent >= 100.0 && !matches!(metric, Some(Metric::Latency(..))) {
+            return Err(
+                "any throughput is within 100%; name a percentile, as in p99=100%".to_owned()
+            );
+        }
+        Ok(Tolerance { metric, percent })
     }
 }
