@@ -113,7 +113,7 @@ impl Document {
             connections: asked
                 .connections
                 .or(file.connections)
-                .unwrap_or(if spike.is_some() && takes_many { 256 } else { 32 }),
+                .unwrap_or(if spike.is_some() && takes_many { Spike::CONNECTIONS } else { 32 }),
             pipeline: asked.pipeline.or(file.pipeline).unwrap_or(1),
             rates: asked.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
             arrivals: asked.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),

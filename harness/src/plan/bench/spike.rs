@@ -39,6 +39,8 @@ impl Default for Spike {
 }
 
 impl Spike {
+    /// With fewer requests in flight, the queue forms in the generator, and hardly in the server.
+    pub(crate) const CONNECTIONS: u32 = 256;
     /// The time after the spike, unless the step has a `duration`.
     pub(super) const AFTER: Duration = Duration::from_secs(20);
 

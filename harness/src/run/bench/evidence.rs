@@ -6,7 +6,7 @@
 use checker::Verdict;
 use results::bench::{Check, NodeShare, Period, Recording, Step};
 
-use crate::plan::bench::{Benchmark, Threshold};
+use crate::plan::bench::{Benchmark, Spike, Threshold};
 use crate::plan::fault::{AnyFault as _, Tag};
 
 /// A node must answer this part of its share at a rate that the cluster sustains, and else the second.
@@ -98,7 +98,10 @@ pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<S
     let failures = (recording.troubles.failed * 100 > recording.due() && !is_limited).then(|| {
         format!("over 1% of the operations at {}, which failed", Step::of(recording).name())
     });
-    gaps.chain(failures).collect()
+    let in_flight = benchmark.connections * benchmark.pipeline;
+    let queues = (benchmark.spike.is_some() && in_flight < Spike::CONNECTIONS)
+        .then(|| format!("the server's own queues, because at most {in_flight} requests of the spike reached it at once"));
+    gaps.chain(failures).chain(queues).collect()
 }
 
 /// Describes what `node` has answered in a period, if that is below the `least` part of its share.

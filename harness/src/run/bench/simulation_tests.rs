@@ -302,3 +302,13 @@ async fn only_a_server_that_is_overloaded_and_recovers_passes_a_spike() {
         Verdict::Invalid
     );
 }
+
+#[test]
+fn a_spike_on_few_connections_leaves_the_queues_of_the_server_unchecked() {
+    let gaps = |connections: &str| {
+        let file = file_with(&format!("spike: {{ rate: 5000 }}, {connections}"), "");
+        let benchmark = Benchmark::parse("file", &file, &Options::default()).unwrap();
+        super::evidence::not_checked(&benchmark, &Recording::default()).len()
+    };
+    assert_eq!(["pipeline: 1", "connections: 32"].map(gaps), [0, 1]);
+}
