@@ -281,8 +281,8 @@ fn figure_row(of: &FigureChange) -> [String; 5] {
     let change = match of.change {
         Change::Worse => "worse",
         Change::Better => "better",
-        Change::Unclear => "not significant",
-        Change::None => "",
+        Change::Unclear if of.ratio.is_some() => "not significant",
+        Change::None | Change::Unclear => "",
     };
     [name, before, after, ratio, change.to_owned()]
 }

@@ -87,10 +87,10 @@ pub(crate) struct Comparison {
 }
 
 impl FigureChange {
-    /// Whether the estimate is so bad that a wide interval must not pass for no difference.
-    fn looks_much_worse(&self) -> bool {
+    /// Whether the runs are too few, or the estimate is so bad that a wide interval must not pass for no difference.
+    fn may_be_much_worse(&self) -> bool {
         let is_latency = self.figure.quantity.is_latency();
-        self.ratio.is_some_and(|it| {
+        self.ratio.is_none_or(|it| {
             if is_latency { it.value > LATENCY_RATIO_MAX } else { it.value < RATE_RATIO_MIN }
         })
     }
@@ -119,7 +119,7 @@ impl Comparison {
         for figure in comparison
             .figures
             .iter_mut()
-            .filter(|it| it.change == Change::None && it.looks_much_worse())
+            .filter(|it| it.change == Change::None && it.may_be_much_worse())
         {
             figure.change = Change::Unclear;
         }
@@ -203,8 +203,7 @@ impl Comparison {
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Change {
         let promises = self.promises.iter().map(|it| it.change);
-        let least =
-            if self.lacks_verdicts() || self.lacks_runs() { Change::Unclear } else { Change::None };
+        let least = if self.lacks_verdicts() { Change::Unclear } else { Change::None };
         promises.chain(self.figures.iter().map(|it| it.change)).fold(least, Change::max)
     }
 }
