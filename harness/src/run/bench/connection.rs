@@ -30,7 +30,7 @@ pub(super) trait Demand {
     fn complete(&mut self, flight: InFlight, response: Response, now: Instant);
     /// Takes an operation that timed out or lost its connection.
     fn abandon(&mut self, flight: InFlight, error: &str, now: Instant);
-    /// Is told regularly of a node that takes no connection.
+    /// Is called regularly while `node` takes no connection.
     fn note_unreachable(&mut self, _node: usize, _now: Instant) {}
     /// Is called regularly, also while no connection has room.
     fn tick(&mut self, now: Instant);
