@@ -9,7 +9,8 @@ use crate::workspace::assert_has;
 /// Requires that the server is valid with this way to sync, and that its broken variant loses an element.
 fn find(sync: &str) {
     require::fuse();
-    let workload = json!({"set": {"keys": 1, "read-ratio": 0.1}});
+    // The server has one set, so the key must outlast the backlog after the power loss.
+    let workload = json!({"set": {"keys": 1, "ops-per-key": 1000, "read-ratio": 0.1}});
     let fault = json!({"disk": {"error": {"slow-syncs": "40ms"}, "power-loss": true, "at": "0s", "lasting": "900ms"}});
     let [correct, broken] = ["correct", "broken"].map(|variant| {
         let start = format!("paged_server.py {{{{ip}}}} {{{{data}}}} {sync} {variant}");

@@ -29,7 +29,8 @@ pub(super) fn prepare(start: &str, workload: &Value, fault: &Value) -> Workspace
 
 pub(super) fn log_server(habit: &str, fault: &str) -> Workspace {
     let (workload, fault) = (
-        json!({"set": {"keys": 1, "read-ratio": 0.2}}),
+        // The server has one set, so the key must outlast the backlog after a power loss.
+        json!({"set": {"keys": 1, "ops-per-key": 1000, "read-ratio": 0.2}}),
         json!({fault: {"at": "0s", "lasting": "100ms"}}),
     );
     prepare(&format!("log_server.py {{{{ip}}}} {{{{data}}}} {habit}"), &workload, &fault)
