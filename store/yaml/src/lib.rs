@@ -1,9 +1,11 @@
-//! Parses YAML from users and from other nodes, within limits on size, nesting and aliases.
+//! Parses YAML from users and from other nodes, within limits on size, nesting and aliases, and without
+//! duplicate keys.
 //!
-//! Without them, the parser's time grows with the square of the nesting, and a few aliases can expand
+//! Without the limits, the parser's time grows with the square of the nesting, and a few aliases can expand
 //! to gigabytes.
 
 mod events;
+mod keys;
 mod replace;
 
 use std::collections::BTreeMap;
@@ -13,6 +15,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde_yaml::Error;
 
 use self::events::{Event, Kind};
+use self::keys::Keys;
 pub use self::replace::replace_values;
 
 /// The size of the largest text that [`parse`] accepts.
@@ -48,9 +51,11 @@ fn check_limits(text: &[u8], bytes_max: usize) -> Result<(), String> {
         return Err("%TAG directives are not supported".to_owned());
     }
     let mut extent = Extent { nodes_max: bytes_max / 8, ..Extent::default() };
+    let mut keys = Keys::default();
     events::try_for_each(text, |event| {
         let (line, column) = event.position;
-        extent.add(event).map_err(|limit| format!("{limit} at line {line} column {column}"))
+        let result = keys.add(&event).and_then(|()| extent.add(event));
+        result.map_err(|why| format!("{why} at line {line} column {column}"))
     })
 }
 
