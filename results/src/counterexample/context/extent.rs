@@ -59,8 +59,9 @@ impl Extent {
         let returned_by = nodes(later.filter(is_in_time).filter(is_not_newer));
         let missed_by = nodes(reads.bad.iter().filter(is_in_time));
         // A node that got no request for this key may still have the update.
-        let all: BTreeSet<_> =
-            history.operations().iter().filter_map(|it| it.node.as_ref()).collect();
+        let mut all = BTreeSet::new();
+        // Collecting would first sort the names of all operations.
+        all.extend(history.operations().iter().filter_map(|it| it.node.as_ref()));
         Extent::new(false, &all.into_iter().cloned().collect(), missed_by, returned_by)
     }
 
