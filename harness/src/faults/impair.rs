@@ -31,7 +31,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub like: Option<Preset>,
         /// Or these impairments; absent ones have no effect. `delay`, `jitter` and `tail` are durations, `rate` is in bits
-        /// per second, and the others are fractions of packets.
+        /// per second, `tail-shape` makes the tail Pareto-distributed, and the others are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
         /// Impairs the links between the chosen nodes and their clients instead, by default those of all nodes. Needs network namespaces.

@@ -11,16 +11,19 @@
 //! ```
 //!
 //! Because packets keep their order, jitter delays them more on a busy link. A `tail` does not: the
-//! link delivers in bursts, at the times of a Poisson process. The wait for the next burst is
-//! memoryless, so it is exponential for every packet, at any load.
+//! link delivers in bursts, at times that do not depend on its packets. So the wait for the next
+//! burst has the same distribution for every packet, at any load. It is exponential if the bursts are
+//! a Poisson process, and Pareto (type II) with the shape α if their gaps have the shape α + 1.
 //!
-//! Source: tc-netem(8); the presets are those of Jepsen's `jepsen.net`.
+//! Source: tc-netem(8); Cox, "Renewal Theory", 1962 (the forward recurrence time); the presets are those of Jepsen's `jepsen.net`.
 
 use std::fmt;
 use std::time::Duration;
 
 use jiff::fmt::friendly::SpanPrinter;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt as _, SeedableRng as _};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +34,8 @@ const DELAY_MAX: Duration = Duration::from_mins(1);
 /// In bits a second. Below this rate, a single full packet takes longer than the request timeout of
 /// any store.
 const RATE_MIN: u64 = 1_000;
+/// After this many mean tails without a packet, the time of a link's last burst no longer matters.
+const IDLE_TAILS: u32 = 100;
 
 /// Impairment of the packets of one directed link. The default changes nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -48,6 +53,10 @@ pub struct Impairment {
     #[serde(with = "duration", skip_serializing_if = "Duration::is_zero")]
     #[schemars(with = "DurationText")]
     pub tail: Duration,
+    /// Makes the `tail` heavy: Pareto-distributed with this shape, from 1.1 (heaviest) to 100.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1.1, max = 100))]
+    pub tail_shape: Option<f64>,
     /// Fraction of packets that are lost, from 0 to 1.
     #[serde(skip_serializing_if = "is_never")]
     #[schemars(range(min = 0, max = 1))]
@@ -117,6 +126,7 @@ impl Impairment {
             delay: self.delay + other.delay,
             jitter: self.jitter + other.jitter,
             tail: self.tail + other.tail,
+            tail_shape: self.tail_shape.into_iter().chain(other.tail_shape).reduce(f64::min),
             loss: either(self.loss, other.loss),
             duplicate: either(self.duplicate, other.duplicate),
             reorder: either(self.reorder, other.reorder),
@@ -136,6 +146,9 @@ impl Impairment {
         }
         if !self.tail.is_zero() && (self.delay.is_zero() || !self.jitter.is_zero()) {
             return refuse("tail", "needs a delay without jitter".to_owned());
+        }
+        if self.tail_shape.is_some_and(|it| self.tail.is_zero() || !(1.1..=100.0).contains(&it)) {
+            return refuse("tail-shape", "needs a tail, and must be from 1.1 to 100".to_owned());
         }
         self.validate_sum()?;
         if self.reorder > 0.0 && self.delay.is_zero() {
@@ -168,9 +181,26 @@ impl Impairment {
         }
     }
 
-    /// Returns the wait for the link's next burst. *Requires* a random `quantile` in `0.0..1.0`.
-    pub(crate) fn tail_at(&self, quantile: f64) -> Duration {
-        self.tail.mul_f64((1.0 - quantile).recip().ln())
+    /// Returns the wait for the link's next burst, `since_burst` after its last one. *Requires* a random `quantile`
+    /// in `0.0..1.0`.
+    pub(crate) fn tail_at(&self, quantile: f64, since_burst: Duration) -> Duration {
+        let Some(shape) = self.tail_shape else {
+            return self.tail.mul_f64((1.0 - quantile).recip().ln());
+        };
+        let pareto = |exponent: f64, quantile: f64| {
+            let tails = (shape - 1.0) * ((1.0 - quantile).powf(-exponent.recip()) - 1.0);
+            Duration::from_secs_f64((self.tail.as_secs_f64() * tails).min(DELAY_MAX.as_secs_f64()))
+        };
+        if since_burst >= self.tail * IDLE_TAILS {
+            return pareto(shape, quantile);
+        }
+        // Further draws from the link's own generator would shift those of its other impairments.
+        let mut random = ChaCha8Rng::seed_from_u64(quantile.to_bits());
+        let mut burst = Duration::ZERO;
+        while burst < since_burst {
+            burst += pareto(shape + 1.0, random.random()).max(Duration::from_nanos(1));
+        }
+        burst.saturating_sub(since_burst)
     }
 
     fn probabilities(&self) -> [(&'static str, f64); 4] {
@@ -193,7 +223,8 @@ impl fmt::Display for Impairment {
             words.push(in_units(self.delay) + &jitter.unwrap_or_default());
         }
         if !self.tail.is_zero() {
-            words.push(format!("tail of {}", in_units(self.tail)));
+            let shape = self.tail_shape.map(|it| format!(" with shape {it}")).unwrap_or_default();
+            words.push(format!("tail of {}{shape}", in_units(self.tail)));
         }
         let done = ["lost", "duplicated", "reordered", "corrupted"];
         for ((_, probability), done) in self.probabilities().into_iter().zip(done) {
@@ -269,6 +300,8 @@ mod tests {
         );
         assert_eq!(refusal("{ loss: 20 }"), "loss: must be a fraction from 0 to 1, not 20");
         assert!(refusal("{ tail: 1ms }").starts_with("tail: "));
+        assert!(refusal("{ delay: 1ms, tail-shape: 2 }").starts_with("tail-shape: "));
+        assert!(refusal("{ delay: 1ms, tail: 1ms, tail-shape: 1 }").starts_with("tail-shape: "));
         assert!(refusal("{ delay: 2ms, jitter: 1ms, tail: 1ms }").starts_with("tail: "));
         assert!(refusal("{ corrupt: .nan }").starts_with("corrupt: "));
         assert!(refusal("{ reorder: 0.1 }").starts_with("reorder: needs a delay"));

@@ -144,7 +144,8 @@ impl Line {
             // An earlier packet that still waits has drawn the time of the next burst.
             if due > self.last_due {
                 // Overlapping faults may have both, which must be independent.
-                due += it.tail_at(if it.jitter.is_zero() { dice.jitter } else { dice.bit });
+                let quantile = if it.jitter.is_zero() { dice.jitter } else { dice.bit };
+                due += it.tail_at(quantile, due.saturating_sub(self.last_due));
             }
             self.last_due = due.max(self.last_due + sending);
             self.last_due
@@ -205,15 +206,21 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_is_exponential_at_any_load_and_keeps_the_order() {
+    fn a_tail_has_its_distribution_at_any_load_and_keeps_the_order() {
         let delay = Duration::from_millis(2);
         let tail = Duration::from_millis(5);
-        let impairment = Impairment { delay, tail, ..Impairment::default() };
-        for gap in [tail / 5, tail * 20] {
+        // The shares of packets that wait longer than one mean, and than five.
+        let exponential = (None, [f64::exp(-1.0), f64::exp(-5.0)]);
+        let pareto = (Some(2.5), [1.0, 5.0].map(|it: f64| (1.0 + it / 1.5).powf(-2.5)));
+        let gaps = [tail / 2, tail * 4, tail * 200];
+        for ((tail_shape, expected), gap) in
+            [exponential, pareto].into_iter().flat_map(|it| gaps.map(|gap| (it, gap)))
+        {
+            let impairment = Impairment { delay, tail, tail_shape, ..Impairment::default() };
             let mut line = Line::default();
             let mut random = <rand::rngs::ChaCha8Rng as rand::SeedableRng>::seed_from_u64(1);
             let mut previous = Duration::ZERO;
-            let mut beyond_mean = 0;
+            let mut beyond = [0, 0];
             for now in (0..50_000).map(|packet| gap * packet) {
                 let Fate::Passes(passage, None) = line.decide(&impairment, &mut random, now, 100)
                 else {
@@ -222,10 +229,13 @@ mod tests {
                 line.leave(1);
                 assert!(passage.due >= previous.max(now + delay));
                 previous = passage.due;
-                beyond_mean += u32::from(passage.due > now + delay + tail);
+                beyond[0] += u32::from(passage.due > now + delay + tail);
+                beyond[1] += u32::from(passage.due > now + delay + tail * 5);
             }
-            let share = f64::from(beyond_mean) / 50_000.0;
-            assert!((share - f64::exp(-1.0)).abs() < 0.03, "{share} at a gap of {gap:?}");
+            for (count, expected) in beyond.into_iter().zip(expected) {
+                let ratio = f64::from(count) / 50_000.0 / expected;
+                assert!((0.75..1.25).contains(&ratio), "{ratio} for {tail_shape:?} at {gap:?}");
+            }
         }
     }
 

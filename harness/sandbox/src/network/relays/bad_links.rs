@@ -203,7 +203,9 @@ impl BadLink {
             return ready;
         }
         let pending = self.burst.filter(|burst| *burst >= ready);
-        let burst = pending.unwrap_or_else(|| ready + self.how.tail_at(self.random.random()));
+        let since_burst = self.burst.map_or(Duration::MAX, |it| ready.duration_since(it));
+        let burst =
+            pending.unwrap_or_else(|| ready + self.how.tail_at(self.random.random(), since_burst));
         *self.burst.insert(burst)
     }
 
