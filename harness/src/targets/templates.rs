@@ -3,10 +3,11 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use minijinja::{Environment, UndefinedBehavior, Value, context};
+use minijinja::{Environment, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
+use crate::plan::suite::template_engine::{environment, is_beyond_limits, render};
 use crate::plan::suite::variables::TEMPLATE_NAMES;
 use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
 use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
@@ -148,10 +149,6 @@ impl Templates {
         let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
         let variables = variables.within_target(groups);
 
-        let mut environment = Environment::new();
-        environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        environment.set_keep_trailing_newline(true);
-        environment.add_filter("quote", quote);
         let program = group.program.as_deref().unwrap_or_default();
         let clients = variables.home.join(CLIENTS_DIRECTORY);
         let (exec, entrypoint) = match group.image {
@@ -159,7 +156,7 @@ impl Templates {
             None => ("env".into(), Value::UNDEFINED),
         };
         let variables = context! { role => group.name, roles, program, clients, exec, entrypoint, ..Value::from_serialize(variables) };
-        Templates { environment, variables }
+        Templates { environment: environment(), variables }
     }
 
     /// Returns the templates of a node of a run.
@@ -183,18 +180,11 @@ impl Templates {
     }
 
     pub(super) fn text(&self, field: &str, text: &str) -> Result<String, Mistake> {
-        self.environment.render_str(text, &self.variables).map_err(|error| {
+        let template = self.environment.template_from_str(text);
+        template.and_then(|it| render(&it, &self.variables)).map_err(|error| {
             Mistake::at(steps!["target", field], describe_error(self, text, &error))
         })
     }
-}
-
-/// Returns `text` as one word for a shell.
-fn quote(text: &str) -> Result<String, minijinja::Error> {
-    let refused = |why: shlex::QuoteError| {
-        minijinja::Error::new(minijinja::ErrorKind::InvalidOperation, why.to_string())
-    };
-    shlex::try_quote(text).map(String::from).map_err(refused)
 }
 
 /// Returns what is wrong in a template, without the name that the engine gives to it.
@@ -211,7 +201,7 @@ fn describe_error(
         .filter(|name| variables.get_attr(name).is_ok_and(|it| it.is_undefined()))
         .collect();
     unknown.sort();
-    if let Some(name) = unknown.first() {
+    if let Some(name) = unknown.first().filter(|_| !is_beyond_limits(error)) {
         return format!("there is no value `{name}`; there are {known}");
     }
     let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();

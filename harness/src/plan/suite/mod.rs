@@ -33,6 +33,7 @@ mod rate;
 pub(crate) mod roles;
 pub(crate) mod store_options;
 mod target;
+pub(crate) mod template_engine;
 mod timeouts;
 pub(crate) mod validate;
 pub(crate) mod variables;

@@ -18,6 +18,7 @@ use crate::plan::targets::{Capability, fatal_patterns};
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
 pub(super) const CLIENTS_MAX: u32 = 10_000;
+const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
@@ -85,6 +86,11 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
 
 /// Validates the suite of a plan or of `schism up`. A run without a workload is never valid.
 pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mistake> {
+    let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
+    if clients.sum::<u64>() > ALL_CLIENTS_MAX {
+        let message = format!("have more than {ALL_CLIENTS_MAX} clients in all");
+        return Err(Mistake::at(steps!["workloads"], message));
+    }
     validate_cluster(suite)?;
     workloads(suite)?;
     phases(suite)?;

@@ -1,14 +1,19 @@
 //! The variables of a suite, which are replaced before it is parsed. Plans therefore contain only their values.
 //!
 //! A reference is `{{name}}`, or `{{name|quote}}` for one word of a shell. References are replaced within parsed
-//! YAML values, so a value cannot change the document's structure, and a comment is no use of a variable. Other
-//! expressions in braces are left to the templates of targets.
+//! YAML values, so a value cannot change the document's structure, and a comment is no use of a variable.
+//!
+//! A template whose expressions use only variables is rendered here, so it works in any value. One that also needs
+//! a node's values is left to the target, and begins with a `set` statement for each variable that it uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools as _;
+use minijinja::Environment;
 use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
+use super::template_engine::{environment, is_beyond_limits, render};
 use super::{Mistake, SuiteError, steps};
 
 /// Values by the names of their variables.
@@ -20,6 +25,9 @@ pub(crate) const TEMPLATE_NAMES: &[&str] = &[
     "roles", "clients", "exec",
 ];
 
+/// What a template would not take as plain text.
+const MARKUP: [&str; 4] = ["{{", "{%", "{#", "\0"];
+
 /// Bounds the memory that the references in one YAML value can take.
 const VALUE_BYTES_MAX: usize = 1024;
 
@@ -29,24 +37,35 @@ struct Defaults {
     variables: Values,
 }
 
+/// Returns the variables of the suite `text`, with their default values.
+pub(crate) fn defaults(file: &str, text: &str) -> Result<Values, SuiteError> {
+    let defaults = yaml::parse::<Defaults>(text);
+    defaults.map(|it| it.variables).map_err(|error| SuiteError::syntax(file, text, &error))
+}
+
 /// Returns the suite `text` with its references replaced. `overrides` take precedence over its defaults.
 pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<String, SuiteError> {
     if overrides.is_empty() && !text.contains("variables") {
         return Ok(text.to_owned());
     }
     let syntax = |error| SuiteError::syntax(file, text, &error);
-    let mut values = yaml::parse::<Defaults>(text).map_err(syntax)?.variables;
+    let mut values = defaults(file, text)?;
     values.extend(overrides.clone());
     for (name, value) in &values {
         validate(name, value).map_err(|it| SuiteError::meaning(file, text, it))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
     let mut unused: BTreeSet<&str> = values.keys().map(String::as_str).collect();
-    let mut misused = None;
+    let environment = environment();
+    let mut failure = None;
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
         let is_setting = !["suite", "about", "variables"].contains(&section);
+        let mut added_bytes = 0;
         let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
-            let Some(value) = values.get(&found[1]) else { return found[0].to_owned() };
+            // A text beyond the limit is refused, so it need not grow further.
+            let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
+            let Some(value) = value else { return found[0].to_owned() };
+            added_bytes += value.len();
             if is_setting {
                 unused.remove(&found[1]);
             }
@@ -55,18 +74,20 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
                 None => value.clone(),
             }
         });
-        if is_setting && misused.is_none() {
-            misused = find_in_expression(&replaced, &values);
+        let is_expanded = is_setting && failure.is_none();
+        let template = is_expanded.then(|| Template::parse(&environment, &replaced, &values));
+        if let Some(template) = template.flatten() {
+            for name in template.variables.keys() {
+                unused.remove(*name);
+            }
+            let bound = template.bind().map_err(|error| format!("a template failed: {error}"));
+            failure = bound.as_ref().err().map(|it| Mistake::at(steps![section], it));
+            return bound.ok().as_deref().map(to_scalar);
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
     let expanded = expanded.map_err(syntax)?;
-    if let Some(name) = misused {
-        let mistake = Mistake::at(
-            steps!["variables", name],
-            "a template expression cannot use this variable",
-        )
-        .help(format!("only {{{{{name}}}}} and {{{{{name}|quote}}}} are replaced"));
+    if let Some(mistake) = failure {
         return Err(SuiteError::meaning(file, text, mistake));
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
@@ -76,12 +97,43 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
     Err(SuiteError::meaning(file, text, mistake))
 }
 
-/// Returns a variable that `text` uses as a template. It is undefined there, so `{{r|default(2)}}` would
-/// silently ignore its value.
-fn find_in_expression<'v>(text: &str, values: &'v Values) -> Option<&'v str> {
-    let environment = minijinja::Environment::new();
-    let names = environment.template_from_str(text).ok()?.undeclared_variables(false);
-    values.keys().map(String::as_str).find(|name| names.contains(*name))
+/// A value of the suite with expressions that use variables.
+struct Template<'a> {
+    compiled: minijinja::Template<'a, 'a>,
+    /// Numbers and Booleans have these types, so that `r + w > n` and `{% if hints %}` mean what they say.
+    variables: BTreeMap<&'a str, serde_json::Value>,
+    needs_node: bool,
+}
+
+impl<'a> Template<'a> {
+    fn parse(engine: &'a Environment<'a>, text: &'a str, values: &'a Values) -> Option<Self> {
+        let compiled = engine.template_from_str(text).ok()?;
+        let names = compiled.undeclared_variables(false);
+        let used = names.iter().filter_map(|name| values.get_key_value(name));
+        let variables: BTreeMap<_, _> = used.map(|(name, it)| (&**name, typed(it))).collect();
+        let needs_node = names.len() > variables.len();
+        (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
+    }
+
+    /// Returns a text that no longer depends on the variables. The target reports any other mistake than a limit.
+    fn bind(&self) -> Result<String, minijinja::Error> {
+        let rendered = match render(&self.compiled, &self.variables) {
+            Err(error) if is_beyond_limits(&error) => return Err(error),
+            result => result.ok(),
+        };
+        let is_final = |it: &String| !self.needs_node && !MARKUP.iter().any(|m| it.contains(m));
+        Ok(rendered.filter(is_final).unwrap_or_else(|| {
+            let set = |(name, value)| format!("{{% set {name} = {value} %}}");
+            self.variables.iter().map(set).join("") + self.compiled.source()
+        }))
+    }
+}
+
+/// Returns `text` as a number or a Boolean if it is spelled like one. `1.10` and `007` stay text.
+fn typed(text: &str) -> serde_json::Value {
+    let value = text.parse::<serde_json::Value>().ok();
+    let value = value.filter(|it| it.is_number() || it.is_boolean());
+    value.filter(|it| it.to_string().as_str() == text).unwrap_or_else(|| text.into())
 }
 
 fn validate(name: &str, value: &str) -> Result<(), Mistake> {
@@ -91,8 +143,7 @@ fn validate(name: &str, value: &str) -> Result<(), Mistake> {
         "a name is a letter, followed by letters, digits or `_`".to_owned()
     } else if TEMPLATE_NAMES.contains(&name) || ["entrypoint", "subject"].contains(&name) {
         "the templates of targets define this name; choose another".to_owned()
-    } else if let Some(markup) = ["{{", "{%", "{#", "\0"].into_iter().find(|it| value.contains(it))
-    {
+    } else if let Some(markup) = MARKUP.into_iter().find(|it| value.contains(it)) {
         format!("a value is plain text, and cannot contain {markup:?}")
     } else if value.len() > VALUE_BYTES_MAX {
         format!("a value has at most {VALUE_BYTES_MAX} bytes")
@@ -103,10 +154,9 @@ fn validate(name: &str, value: &str) -> Result<(), Mistake> {
 }
 
 /// Returns `text` as a YAML scalar on one line. Numbers and Booleans get no quotes, so that they fit keys of these
-/// types. Spellings such as `1.10` and `007` are quoted, because a parser could normalize them.
+/// types.
 fn to_scalar(text: &str) -> String {
-    let canonical = text.parse::<serde_json::Number>().map(|number| number.to_string());
-    if canonical.is_ok_and(|it| it == text) || text.parse::<bool>().is_ok() {
+    if !typed(text).is_string() {
         return text.to_owned();
     }
     let escaped = text.chars().map(|it| match it {
@@ -198,11 +248,45 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
     }
 
     #[test]
-    fn a_template_cannot_silently_ignore_a_variable() {
-        for expression in ["{{ mode|default(1) }}", "{% if mode is defined %}x{% endif %}"] {
+    fn expressions_see_variables_with_their_types_beside_the_values_of_a_node() {
+        for (expression, value, expected) in [
+            (r#"{% if mode == "batch" %}a{% else %}b{% endif %}"#, "batch", "a"),
+            (r#"{% if mode == "batch" %}a{% else %}b{% endif %}"#, "periodic", "b"),
+            ("{% if mode %}a{% else %}b{% endif %}", "false", "b"),
+            ("{{ mode + size > 4 and 'a' }}", "2", "a"),
+            ("{{ mode|default(1)|upper }}", "é\"%}\\x", "É\"%}\\X"),
+            ("{{ (mode * 2)|quote }}", "2", "4"),
+            ("{% raw %}{{ x }}{% endraw %}{{ mode * 2 }}", "2", "{{ x }}4"),
+        ] {
+            for node in ["", "{{ip}}"] {
+                let text = SUITE.replace("{{ip}} ", node).replace("{{ mode }}", expression);
+                let values = [("mode".to_owned(), value.to_owned())].into();
+                let suite = Suite::parse_with("s.yaml", &text, &values).unwrap();
+                let file = &suite.cluster.own_target().files["conf"];
+                let file = environment().render_str(file, minijinja::context! { ip => "" });
+                assert_eq!(file.unwrap().lines().next().unwrap(), format!("mode = {expected}"));
+            }
+        }
+    }
+
+    #[test]
+    fn an_expression_works_outside_of_templates_and_counts_as_a_use() {
+        let text = SUITE.replace("{{size}}", "{{ size * 2 - 1 }}");
+        let suite = Suite::parse("s.yaml", &text).unwrap();
+        assert_eq!((suite.cluster.nodes, suite.phases.warm_up.as_secs()), (5, 5));
+    }
+
+    #[test]
+    fn a_template_that_would_exhaust_time_or_memory_is_refused() {
+        let loops = "{% for i in range(9999) %}{% for j in range(9999) %}{% endfor %}{% endfor %}";
+        for (template, reason) in [
+            (format!("{{{{ size * 2 }}}}{loops}"), "fuel"),
+            (loops.to_owned(), "fuel"),
+            ("{{ mode * 1000000 }}".repeat(5), "16 MiB"),
+        ] {
             let error =
-                Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", expression)).unwrap_err();
-            assert!(error.to_string().contains("cannot use this variable"), "{error}");
+                Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", &template)).unwrap_err();
+            assert!(error.to_string().contains(reason), "{error}");
         }
     }
 

@@ -29,7 +29,7 @@ use crate::cluster::http;
 use crate::plan::Plan;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
-use crate::plan::suite::{Mistake, Suite, steps};
+use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
 use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{Check, Description, NodeKind};
@@ -52,6 +52,11 @@ pub(crate) struct Definition {
 impl Definition {
     /// Completes `own` with the fields of `base`.
     pub(super) fn new(own: &Description, base: Option<&BuiltIn>) -> Result<Definition, Mistake> {
+        // Each role gets a copy of the description, so this cannot wait for the validation.
+        if own.roles.len() > NODES_MAX {
+            let message = format!("there are more than {NODES_MAX} nodes in all");
+            return Err(Mistake::at(steps!["cluster", "target", "roles"], message));
+        }
         let name = own.like.as_ref().or(server_name(own));
         let mut description = own.over(base.map(BuiltIn::description).unwrap_or_default());
         let refuse = |message| Err(Mistake::at(steps!["cluster", "target"], message));
