@@ -79,6 +79,10 @@ pub struct ClientOptions {
     pub has_predicates: bool,
     /// Whether a read-only transaction of SQL is a single statement.
     pub batches_reads: bool,
+    /// The read quorum of each request. `None`: the client's own.
+    pub r: Option<store::Level>,
+    /// The write quorum of each request. `None`: the client's own.
+    pub w: Option<store::Level>,
     /// The accounts of transfers.
     pub(crate) accounts: Option<Accounts>,
 }

@@ -94,6 +94,7 @@ pub use reply_parts::{ReplyPart, SplitReply};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
+pub use store::Level;
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,

@@ -17,16 +17,17 @@
 
 use checker::{Budget, Checker, Conflicts, Function, History, Keyspace};
 use rand::rngs::ChaCha8Rng;
+use store::Level;
 
 use crate::driver::ClientOptions;
-use crate::generator::Generator;
+use crate::generator::{Generator, Invocation};
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
 use crate::promise::{Datatype, Promise, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::Workload;
+use crate::workload::{Workload, replica_reads};
 use crate::write_once::WriteOnce;
 
 key_options! {
@@ -61,6 +62,16 @@ key_options! {
     #[serde(skip_serializing_if = "is_real_time")]
     #[schemars(schema_with = "conflicts_schema")]
     conflicts: Conflicts,
+    /// The read quorum of each request, for a target with `quorums.per-request`: a number, or a level such as
+    /// `LOCAL_QUORUM`. Default: the client's own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    r: Option<Level>,
+    /// The write quorum of each request, in the same form as `r`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    w: Option<Level>,
+    /// The most keys that get final reads, if no checker needs them all. Default: all keys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    final_keys: Option<std::num::NonZeroUsize>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -109,7 +120,10 @@ impl RegisterOptions {
     }
 
     fn can_violate(&self, property: Promise) -> bool {
-        property != Promise::Resurrection || self.has_deletes()
+        let needs_all_keys =
+            matches!(property, Promise::LostWrites | Promise::Resurrection | Promise::Convergence);
+        (property != Promise::Resurrection || self.has_deletes())
+            && (!needs_all_keys || self.final_keys.is_none())
     }
 }
 
@@ -149,6 +163,12 @@ impl Workload for RegisterOptions {
         always.into_iter().chain(self.has_deletes().then_some(Function::Delete)).collect()
     }
 
+    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
+        let mut reads = replica_reads(&self.keyspace, keys);
+        reads.truncate(self.final_keys.map_or(usize::MAX, usize::from));
+        reads
+    }
+
     fn not_checked(&self, history: &History) -> Vec<String> {
         let deletes = unchecked_deletes(&self.keyspace, history);
         deletes.into_iter().chain(self.skewed_updates(history)).collect()
@@ -158,11 +178,27 @@ impl Workload for RegisterOptions {
         ClientOptions {
             long_values: self.long_values,
             expiry: self.expiry,
+            r: self.r,
+            w: self.w,
             ..ClientOptions::default()
         }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         panel(&self.checkers, Datatype::Register, &self.keyspace, replicas, budget, self.conflicts)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn final_reads_are_limited_only_without_a_checker_that_needs_them() {
+        let parse = |text| serde_yaml::from_str::<RegisterOptions>(text).unwrap();
+        assert!(parse("{ final-keys: 1 }").validate().is_err());
+        let options = parse("{ final-keys: 1, checkers: [stale-reads] }");
+        options.validate().unwrap();
+        assert_eq!(options.final_reads(&["register:1".into(), "register:2".into()]).len(), 1);
     }
 }

@@ -144,7 +144,7 @@ pub trait Workload: Send + Sync {
 }
 
 /// Returns one replica read for every key of `keyspace`, in order of first appearance.
-fn replica_reads(keyspace: &str, keys: &[String]) -> Vec<Invocation> {
+pub(crate) fn replica_reads(keyspace: &str, keys: &[String]) -> Vec<Invocation> {
     let mut seen = std::collections::BTreeSet::new();
     let is_ours = |key: &&String| key.split_once(':').is_some_and(|(prefix, _)| prefix == keyspace);
     let ours = keys.iter().filter(is_ours).filter(|key| seen.insert(key.as_str()));

@@ -170,11 +170,7 @@ fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
     let Some(file) = &arguments.file else { return arguments.axes.table()?.compose(faults) };
     let name = file.display().to_string();
     ensure!(name != "dynamo" || file.exists(), "options must follow `schism sweep dynamo`");
-    let text = match Embedded::named(&name) {
-        Some(suite) if !file.is_file() => suite.text.to_owned(),
-        _ => text_file::read(file).with_context(|| format!("failed to read {name}"))?,
-    };
-    // This also refuses a row that was copied and not renamed, which would silently replace the first.
+    let text = read_file(file)?;
     let document: serde_yaml::Value =
         yaml::parse(&text).map_err(|it| SuiteError::syntax(&name, &text, &it))?;
     let has = |key: &str| document.get(key).is_some();
@@ -183,6 +179,15 @@ fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
     }
     ensure!(arguments.vary.is_empty(), "--vary needs a suite, which {name} is not");
     Table::parse(&name, &text)?.compose(faults)
+}
+
+/// Returns the text of `file`, or else of the embedded suite with its name.
+fn read_file(file: &Path) -> Result<String> {
+    let name = file.display().to_string();
+    match Embedded::named(&name) {
+        Some(suite) if !file.is_file() => Ok(suite.text.to_owned()),
+        _ => text_file::read(file).with_context(|| format!("failed to read {name}")),
+    }
 }
 
 /// Returns the properties that fail a cell. Weak configurations are there to violate the others.

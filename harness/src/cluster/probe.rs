@@ -12,7 +12,7 @@ use workloads::{BoxFuture, Standing};
 
 use crate::cluster::life_cycle::AfterStart;
 use crate::cluster::machine::Machine;
-use crate::plan::suite::Timeouts;
+use crate::plan::suite::{Places, Timeouts};
 use crate::plan::targets::interface::{ReplicaState, Status, Target};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use crate::plan::targets::{NodeContext, NodeGroup};
@@ -47,6 +47,7 @@ impl Probe {
             local_home,
             schism,
             groups,
+            datacentres: Places::new(),
             timeouts,
             machine,
         };

@@ -277,6 +277,7 @@ impl Cluster {
             support_nodes: plan.suite.support_names().into_iter().map(peer).collect(),
             schism,
             groups: Arc::clone(&self.all_groups),
+            datacentres: plan.suite.cluster.datacentres.clone(),
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };

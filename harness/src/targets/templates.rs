@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::plan::suite::template_engine::{environment, is_beyond_limits, render};
 use crate::plan::suite::variables::TEMPLATE_NAMES;
-use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
+use crate::plan::suite::{Mistake, NODES_MAX, Places, Suite, steps};
 use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The directory `{{clients}}`, below that of a node.
@@ -37,6 +37,9 @@ pub(crate) struct Variables {
     /// The nodes that get no faults. Templates reach them through `roles`.
     #[serde(skip)]
     pub(crate) support_nodes: Vec<Member>,
+    /// The nodes of each data centre.
+    #[serde(skip)]
+    pub(crate) datacentres: Places,
 }
 
 /// One of all nodes.
@@ -74,6 +77,7 @@ impl From<&NodeContext> for Variables {
             members: peers(false).collect(),
             spares: peers(true).collect(),
             support_nodes: node.support_nodes.iter().map(member).collect(),
+            datacentres: node.datacentres.clone(),
         }
     }
 }
@@ -129,6 +133,7 @@ impl Variables {
             home,
             spares: members.clone(),
             support_nodes: Vec::new(),
+            datacentres: Places::new(),
             members,
         }
     }

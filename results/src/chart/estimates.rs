@@ -5,8 +5,8 @@ use itertools::Itertools as _;
 use super::curves::{Axis, Curve, draw_curves, position};
 use super::svg::Anchor;
 
-/// The room that a label takes.
-const LABEL_WIDTH: f64 = 50.0;
+/// The room that a label takes, and each of its characters.
+const CHARACTER_WIDTH: f64 = 5.5;
 const LABEL_HEIGHT: f64 = 11.0;
 
 /// A measured point.
@@ -30,6 +30,8 @@ pub(crate) fn estimates(
 ) -> String {
     let mut svg = draw_curves(x, y, predictions);
     let place = |point| position(x, y, point);
+    let longest = estimates.iter().map(|it| it.label.chars().count()).max().unwrap_or(0);
+    let label_width = (longest + 2) as f64 * CHARACTER_WIDTH;
     let mut taken = Vec::new();
     let mut labels = Vec::new();
     // From right to left, so that no leader crosses a lower label.
@@ -37,7 +39,7 @@ pub(crate) fn estimates(
         let centre = place((estimate.x, estimate.y));
         if !estimate.label.is_empty() {
             taken.push(centre);
-            let spot = free_spot(centre, &taken);
+            let spot = free_spot(centre, label_width, &taken);
             taken.push(spot);
             svg.line("leader", centre, spot);
             labels.push(((centre.0 + 3.0, spot.1 + 3.0), &estimate.label));
@@ -53,8 +55,8 @@ pub(crate) fn estimates(
 }
 
 /// Returns the lowest place above a point where its label can begin, given the places `taken` to its right.
-fn free_spot((x, mut y): (f64, f64), taken: &[(f64, f64)]) -> (f64, f64) {
-    while taken.iter().any(|it| it.0 - x < LABEL_WIDTH && (it.1 - y).abs() < LABEL_HEIGHT) {
+fn free_spot((x, mut y): (f64, f64), width: f64, taken: &[(f64, f64)]) -> (f64, f64) {
+    while taken.iter().any(|it| it.0 - x < width && (it.1 - y).abs() < LABEL_HEIGHT) {
         y -= 1.0;
     }
     (x, y)

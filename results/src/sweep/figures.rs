@@ -2,7 +2,9 @@
 
 use itertools::Itertools as _;
 
-use super::{Cell, Heading, Promise, Samples, Sweep};
+use super::latency::{Latency, LatencyRow, latency_table};
+use super::served::{ServedRow, ServedTable, Tile};
+use super::{Cell, Heading, Promise, Samples, Share, Side, Sweep};
 use crate::text::display_name::sweep_fault;
 use crate::text::quantity::{count, counted, latency, microseconds, percent};
 use crate::text::table::Table;
@@ -29,58 +31,84 @@ pub(super) fn table(names: &[&str], numbers: &[&str], mut rows: Vec<Vec<String>>
 }
 
 impl Sweep {
-    /// Returns the verdict of each row on each property under `fault`, and its share of stale reads.
+    /// Returns the verdict of each row on each property under `fault`.
     pub(super) fn verdict_table(&self, fault: &Heading) -> Table {
         let properties = self.under(fault).flat_map(Cell::properties);
         let labels = properties.map(Promise::label).unique().collect_vec();
         let rows = self.under(fault).map(|cell| {
             let verdicts = labels.iter().map(|&label| {
-                let property = cell.promises.iter().find(|it| it.label() == label);
+                let property = cell.property(label);
                 property.map_or(String::new(), |it| format!("{} {}", it.look().0, it.outcome()))
             });
-            let stale = cell.stale_reads().to_string();
-            [self.row_name(cell)].into_iter().chain(verdicts).chain([stale]).collect()
+            [self.row_name(cell)].into_iter().chain(verdicts).collect()
         });
-        table(&[&[sweep_fault(&fault.name)][..], &labels].concat(), &["stale"], rows.collect())
+        table(&[&[sweep_fault(&fault.name)][..], &labels].concat(), &[], rows.collect())
     }
 
-    /// Returns the shares of reads and writes that each row answered on each side of `fault`.
-    pub(super) fn availability_table(&self, fault: &Heading) -> Table {
-        let sides = self.sides(fault);
+    /// Returns the shares of reads and writes that each row answered at each place, before `fault` and during it.
+    pub(super) fn served_table(&self, fault: &Heading) -> ServedTable {
+        let places = self.places(fault);
         let rows = self.under(fault).map(|cell| {
-            let shares = sides.iter().map(|&side| {
-                cell.on(side).map_or(DASH.to_owned(), |it| {
-                    format!("{} / {:>7}", it.reads.answered(), it.writes.answered().to_string())
-                })
+            let shares = places.iter().map(|&place| match cell.at(place) {
+                Some(it) => [it.reads, it.writes].map(|it| Tile::of(it.answered())),
+                None => [Tile::of(Share::UNKNOWN); 2],
             });
-            [self.row_name(cell)].into_iter().chain(shares).collect()
+            let name = self.row_name(cell);
+            ServedRow { name, answered: shares.collect(), stale: cell.stale_reads() }
         });
-        let headings = sides.iter().map(|side| side.name()).collect_vec();
-        table(&["reads / writes answered"], &headings, rows.collect())
+        ServedTable {
+            caption: sweep_fault(&fault.name).to_owned(),
+            places: places.iter().map(ToString::to_string).collect(),
+            rows: rows.collect(),
+        }
+    }
+
+    /// Returns the latencies of all rows for each place that got answers during `fault`, or before it if
+    /// `is_baseline`. The `samples` of each cell add the intervals of the medians.
+    pub(super) fn latency_tables(
+        &self,
+        fault: &Heading,
+        is_baseline: bool,
+        samples: &[Samples],
+    ) -> Vec<Table> {
+        let places = self.places(fault).into_iter();
+        let tables = places.filter(|it| (it.side == Side::NoFault) == is_baseline).map(|place| {
+            let cells = self.cells.iter().enumerate().filter(|it| it.1.fault == fault.name);
+            let rows = cells.filter_map(|(index, cell)| {
+                let latencies = cell.at(place)?.operations().map(|it| Latency::new(it.1, None));
+                let latencies = samples.get(index).map_or(latencies, |it| it.latencies(place));
+                Some(LatencyRow { name: self.row_name(cell), latencies, stale: Share::UNKNOWN })
+            });
+            let rows = rows.collect_vec();
+            rows.iter().flat_map(|it| &it.latencies).find_map(|it| it.latency_us.p50)?;
+            latency_table(&place.to_string(), &rows)
+        });
+        tables.flatten().collect()
     }
 }
 
 impl Cell {
-    /// Returns the availability and latencies of each side. `samples` add the interval of each median.
+    /// Returns the availability and latencies at each place. `samples` add the interval of each median.
     pub(super) fn client_table(&self, samples: Option<&Samples>) -> Table {
         let mut rows = Vec::new();
-        for clients in &self.clients {
+        for (place, clients) in self.places() {
             for (kind, (operation, service)) in clients.operations().into_iter().enumerate() {
-                let interval = samples.and_then(|it| it.median_interval_us(clients.side, kind));
+                let interval = samples.and_then(|it| it.latencies(place)[kind].median_interval_us);
                 rows.push(vec![
-                    format!("{}, {operation}s", clients.side.name()),
+                    format!("{place}, {operation}s"),
                     count(service.due),
                     service.answered().to_string(),
                     latency(service.latency_us.p50),
                     interval.map_or(DASH.to_owned(), |it| it.map(microseconds).join(" to ")),
                     latency(service.latency_us.p90),
                     latency(service.latency_us.p99),
+                    latency(service.latency_us.p999),
                 ]);
             }
         }
         table(
             &["Clients"],
-            &["Scheduled", "Answered", "p50", "Interval of p50", "p90", "p99"],
+            &["Scheduled", "Answered", "p50", "Interval of p50", "p90", "p99", "p99.9"],
             rows,
         )
     }

@@ -1,7 +1,7 @@
 //! The result of a sweep, which runs several configurations under several faults, and its reports.
 //!
 //! ```text
-//! histories of a cell ─► Samples ─► Cell ─► Sweep ─┬─► report.html   heat map, and details of each cell
+//! histories of a cell ─► Samples ─► Cell ─► Sweep ─┬─► report.html   tables for each fault, and details of each cell
 //!                                                  ├─► report.md     a table for each fault
 //!                                                  ├─► sweep.csv     a line for each group of clients
 //!                                                  └─► sweep.json    this structure
@@ -13,13 +13,18 @@
 mod detail;
 pub mod dynamo;
 mod figures;
-mod heat_map;
 mod html;
+mod latency;
+mod operations;
+mod place;
 mod proportion;
 mod samples;
+mod served;
+mod share;
 mod spreadsheet;
 mod text;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::Verdict;
@@ -29,6 +34,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::proportion::Proportion;
 pub use self::samples::Samples;
+use self::share::Share;
 use crate::latency::percentiles::Percentiles;
 use crate::report::render::{RenderError, json};
 use crate::run::directory::write_report;
@@ -89,6 +95,15 @@ pub struct Cell {
     pub staleness: Option<Staleness>,
     /// Whether the machine was too busy to send over 1 % of the operations in time.
     pub fell_behind: bool,
+    /// The entries of `clients` for each data centre. Empty unless there are several.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub datacentres: BTreeMap<String, Vec<Clients>>,
+    /// What the nodes of a run waited long for, such as a slow fsync.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busy: Option<String>,
+    /// Whether over 1 % of the operations for running nodes were never sent during the fault, for lack of a free client.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacked_clients: bool,
 }
 
 /// The verdict on one promise over all runs of a cell.
@@ -102,6 +117,9 @@ pub struct Promise {
     pub broken_runs: usize,
     /// What theory says, if anything.
     pub expected: Option<Expected>,
+    /// Whether no operation that could have violated it succeeded during the fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_exercised: bool,
 }
 
 /// What theory says of a promise.
@@ -205,11 +223,6 @@ impl Sweep {
         self.cells.iter().filter(move |cell| cell.fault == fault.name)
     }
 
-    /// Returns the sides that have clients in any cell of `fault`.
-    fn sides(&self, fault: &Heading) -> Vec<Side> {
-        self.under(fault).flat_map(|it| &it.clients).map(|it| it.side).sorted().dedup().collect()
-    }
-
     /// Returns each row with its cells and their indices.
     fn rows(&self) -> Vec<(String, Vec<(usize, &Cell)>)> {
         let mut rows: Vec<(String, Vec<_>)> = Vec::new();
@@ -241,9 +254,13 @@ impl Cell {
             .filter(|it| it.name != Promise::EVIDENCE || it.verdict == Verdict::Invalid)
     }
 
-    fn stale_reads(&self) -> Proportion {
+    fn property(&self, label: &str) -> Option<&Promise> {
+        self.promises.iter().find(|it| it.label() == label)
+    }
+
+    fn stale_reads(&self) -> Share {
         let reads = self.staleness.as_ref().map_or(0, |it| it.reads);
-        Proportion::new((self.stale_share().unwrap_or(0.0) * reads as f64).round() as u64, reads)
+        Share::independent((self.stale_share().unwrap_or(0.0) * reads as f64).round() as u64, reads)
     }
 
     fn on(&self, side: Side) -> Option<&Clients> {
@@ -277,9 +294,9 @@ impl Promise {
         self.verdict == Verdict::Valid && matches!(self.expected, Some(Expected::Breaks(_)))
     }
 
-    /// Whether the promise was kept, and theory does not call that luck.
-    fn is_kept(&self) -> bool {
-        self.verdict == Verdict::Valid && matches!(self.expected, None | Some(Expected::Holds))
+    /// Whether the runs could have violated the property, and did not.
+    fn withstood(&self) -> bool {
+        self.verdict == Verdict::Valid && !self.not_exercised
     }
 }
 
@@ -292,10 +309,10 @@ impl Clients {
 impl Service {
     /// Returns the share of operations that were answered, or `None` if none was due.
     pub fn availability(&self) -> Option<f64> {
-        self.answered().share()
+        Proportion::new(self.latency_us.count, self.due).share()
     }
 
-    fn answered(&self) -> Proportion {
-        Proportion::new(self.latency_us.count, self.due)
+    fn answered(&self) -> Share {
+        Share::independent(self.latency_us.count.min(self.due), self.due)
     }
 }

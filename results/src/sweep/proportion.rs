@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::text::quantity::percent;
+use super::Share;
 
 /// The quantile of the normal distribution for 95 % confidence.
 pub(super) const Z: f64 = 1.96;
@@ -44,17 +44,10 @@ impl Proportion {
     pub fn fails_as_baseline(self) -> bool {
         self.interval()[1] < BASELINE_MIN
     }
-
-    /// Formats the distance to the farther bound in points, rounded up. Empty without samples.
-    pub(super) fn margin(self) -> String {
-        let Some(share) = self.share() else { return String::new() };
-        let [low, high] = self.interval();
-        format!(" ±{}", ((share - low).max(high - share) * 100.0).ceil())
-    }
 }
 
 impl fmt::Display for Proportion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", percent(self.share()), self.margin())
+        Share::independent(self.count, self.total).fmt(f)
     }
 }

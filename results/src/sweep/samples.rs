@@ -13,16 +13,20 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use checker::pbs::PartialQuorum;
-use checker::{Distribution, FaultWindow, Function, History, Operation, Outcome};
+use checker::{Distribution, FaultWindow, Function, History, Operation, Promise};
+use itertools::Itertools as _;
 
-use super::proportion::Z;
+use super::latency::Latency;
+use super::operations::Operations;
+use super::place::Place;
 use super::{Clients, Proportion, Service, Side, Staleness};
 use crate::counterexample::transaction;
 use crate::latency::estimates;
-use crate::latency::percentiles::{Latencies, Percentile};
-use crate::run::measured::{due, latency};
+use crate::latency::percentiles::Latencies;
+use crate::run::measured::due;
 use crate::run::{load, windows};
 use crate::text::wording;
 
@@ -38,8 +42,17 @@ const LATE_EXPONENTS: [u32; 7] = [20, 22, 24, 26, 28, 30, 32];
 /// The measurements of the runs added so far.
 #[derive(Debug, Default)]
 pub struct Samples {
-    /// Reads and writes of each side.
-    sides: BTreeMap<Side, [Operations; 2]>,
+    /// The data centre of each node. Empty unless there are several.
+    datacentres: BTreeMap<String, String>,
+    /// How long the servers take to notice a fault, in nanoseconds.
+    detection: u64,
+    /// How long after their start the operations of a run are left out, at least.
+    warm_up: u64,
+    /// Reads and writes of each group.
+    groups: BTreeMap<Group, [Operations; 2]>,
+    has_partition: bool,
+    has_other_fault: bool,
+    busy: Option<String>,
     staleness: Vec<Distribution>,
     /// Measured and estimated latencies under the faults, or of the whole run if it had none.
     pub(super) spectrum: Latencies,
@@ -47,13 +60,19 @@ pub struct Samples {
     late: u64,
 }
 
-#[derive(Debug, Default)]
-struct Operations {
-    /// A fraction, because an operation that was never sent is neither read nor write, and counts partly as each.
-    due: f64,
-    latencies: Vec<u64>,
-    /// The failures that [`may_be_contention`].
-    contended: u64,
+/// Operations that are counted together.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    side: Side,
+    datacentre: Option<String>,
+    stage: Stage,
+}
+
+/// A part of a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stage {
+    BeforeDetection,
+    AfterDetection,
 }
 
 /// A time in which operations count.
@@ -65,10 +84,40 @@ struct Period<'f> {
 }
 
 impl Samples {
+    /// Returns empty samples that tell `datacentres` apart, and the first `detection` of a fault from its rest.
+    pub fn new(datacentres: &BTreeMap<String, Vec<String>>, detection: Duration) -> Samples {
+        let several = datacentres.iter().filter(|_| datacentres.len() > 1);
+        let nodes =
+            several.flat_map(|(name, nodes)| nodes.iter().map(|it| (it.clone(), name.clone())));
+        Samples {
+            datacentres: nodes.collect(),
+            detection: detection.as_nanos() as u64,
+            ..Samples::default()
+        }
+    }
+
+    /// Returns these samples, which leave out the first `warm_up` of each run.
+    #[must_use]
+    pub fn after(self, warm_up: Duration) -> Samples {
+        Samples { warm_up: warm_up.as_nanos() as u64, ..self }
+    }
+
+    /// Returns the operations of `history` that follow the warm-up.
+    pub(super) fn warm<'h>(
+        &self,
+        history: &'h History,
+    ) -> impl Iterator<Item = &'h Operation> + use<'h> {
+        let start = history.operations().first().map_or(0, due) + self.warm_up;
+        history.operations().iter().filter(move |it| it.began >= start)
+    }
+
     /// Adds the operations on `keyspace` of one run.
     pub fn add(&mut self, history: &History, keyspace: &str) {
         let faults = history.faults();
-        let periods = periods(history, &faults);
+        self.has_partition |= faults.iter().any(|it| it.kind == "partition");
+        self.has_other_fault |= faults.iter().any(|it| it.kind != "partition");
+        self.busy = self.busy.take().or_else(|| checker::Starvation::cause(history));
+        let periods = periods(history, &faults, self.warm_up);
         let read_share = self.add_sent(history, keyspace, &periods);
         self.add_shed(history, keyspace, &periods, read_share);
         let is_faulty = |it: &Period<'_>, began| it.fault.is_some() && it.due.contains(&began);
@@ -91,14 +140,12 @@ impl Samples {
             let kind = usize::from(!transaction::is_read_only(operation));
             counts[kind] += 1.0;
             let node = operation.node.as_deref().unwrap_or_default();
-            let Some((side, deadline)) = situation(periods, due(operation), node) else { continue };
-            let is_in_time = operation.ended.is_some_and(|ended| ended <= deadline);
+            let Some((side, period)) = situation(periods, due(operation), node) else { continue };
+            let is_in_time = operation.ended.is_some_and(|ended| ended <= period.deadline);
             // The fault may have delayed an operation that was under way when it began.
             if side != Side::NoFault || is_in_time {
-                let operations = &mut self.sides.entry(side).or_default()[kind];
-                operations.due += 1.0;
-                operations.contended += u64::from(may_be_contention(operation));
-                operations.latencies.extend(latency(operation).filter(|_| is_in_time));
+                let elapsed = due(operation) - period.due.start;
+                self.group(side, node, elapsed)[kind].add(operation, is_in_time, elapsed);
             }
         }
         counts[0] / (counts[0] + counts[1]).max(1.0)
@@ -111,49 +158,109 @@ impl Samples {
             self.late += group.late;
             for (moment, count) in group.shed() {
                 let each = count as f64 / group.nodes.len() as f64;
-                for (side, _) in group.nodes.iter().filter_map(|it| situation(periods, moment, it))
-                {
-                    let [read, write] = self.sides.entry(side).or_default();
-                    read.due += each * reads;
-                    write.due += each * (1.0 - reads);
+                for node in &group.nodes {
+                    let Some((side, period)) = situation(periods, moment, node) else { continue };
+                    let kinds = self.group(side, node, moment - period.due.start);
+                    for (operations, share) in kinds.iter_mut().zip([reads, 1.0 - reads]) {
+                        operations.due += each * share;
+                        operations.shed += each * share;
+                    }
                 }
             }
         }
     }
 
+    fn group(&mut self, side: Side, node: &str, elapsed: u64) -> &mut [Operations; 2] {
+        let stage =
+            if elapsed < self.detection { Stage::BeforeDetection } else { Stage::AfterDetection };
+        let datacentre = self.datacentres.get(node).cloned();
+        self.groups.entry(Group { side, datacentre, stage }).or_default()
+    }
+
+    /// Returns the reads and the writes of the groups that are `selected`.
+    fn sum(&self, selected: impl Fn(&Group) -> bool) -> [Operations; 2] {
+        let groups = || self.groups.iter().filter(|(group, _)| selected(group));
+        [0, 1].map(|kind| groups().fold(Operations::default(), |sum, it| sum.and(&it.1[kind])))
+    }
+
+    /// Returns the reads and the writes at `place`, in one `stage` or in both.
+    fn at(&self, place: Place<'_>, stage: Option<Stage>) -> [Operations; 2] {
+        self.sum(|it| {
+            it.side == place.side
+                && place.datacentre.is_none_or(|name| it.datacentre.as_deref() == Some(name))
+                && stage.is_none_or(|stage| it.stage == stage)
+        })
+    }
+
     /// Returns what the clients of each side experienced.
     pub fn clients(&self) -> Vec<Clients> {
-        let service = |of: &Operations| Service {
-            due: of.due.round() as u64,
-            latency_us: of.latencies.iter().copied().collect::<Latencies>().percentiles(),
-        };
-        let clients = |(&side, [reads, writes]): (&Side, &[Operations; 2])| Clients {
-            side,
-            reads: service(reads),
-            writes: service(writes),
-        };
-        self.sides.iter().map(clients).collect()
+        self.clients_in(None)
+    }
+
+    /// Returns what the clients of each side experienced in each data centre.
+    pub fn clients_by_datacentre(&self) -> BTreeMap<String, Vec<Clients>> {
+        let names = self.datacentres.values().unique();
+        names.map(|name| (name.clone(), self.clients_in(Some(name)))).collect()
+    }
+
+    fn clients_in(&self, datacentre: Option<&str>) -> Vec<Clients> {
+        let groups = self.groups.keys();
+        let groups =
+            groups.filter(|it| datacentre.is_none() || it.datacentre.as_deref() == datacentre);
+        let clients = groups.map(|it| it.side).dedup().map(|side| {
+            let [reads, writes] = self.services(Place { side, datacentre }, None);
+            Clients { side, reads, writes }
+        });
+        clients.collect()
+    }
+
+    pub(super) fn services(&self, place: Place<'_>, stage: Option<Stage>) -> [Service; 2] {
+        self.at(place, stage).map(|it| it.service())
+    }
+
+    /// Returns the latencies of reads and writes at `place`, with the intervals of their medians.
+    pub(super) fn latencies(&self, place: Place<'_>) -> [Latency; 2] {
+        self.at(place, None).map(|it| Latency::new(&it.service(), it.median_interval_us()))
     }
 
     /// Whether so many reads or writes failed without a fault that failures under one cannot be attributed to it.
     /// Aborted transactions and the like do not count.
     pub fn baseline_fails(&self) -> bool {
-        self.sides.get(&Side::NoFault).into_iter().flatten().any(|it| {
+        self.sum(|it| it.side == Side::NoFault).iter().any(|it| {
             let answered = it.latencies.len() as u64 + it.contended;
             Proportion::new(answered, it.due.round() as u64).fails_as_baseline()
         })
     }
 
-    /// Returns the 95 % confidence interval of the median latency of reads (`kind` 0) or writes. Its bounds are
-    /// order statistics, so it assumes no distribution.
-    pub(super) fn median_interval_us(&self, side: Side, kind: usize) -> Option<[u64; 2]> {
-        let latencies: Latencies = self.sides.get(&side)?[kind].latencies.iter().copied().collect();
-        let count = latencies.count();
-        if count < Percentile::P50.samples_needed() {
-            return None;
+    /// Whether an operation that could have violated the property of `checker` succeeded during the faults.
+    pub fn has_exercised(&self, checker: &str) -> bool {
+        let [reads, writes] = self.sum(|it| it.side != Side::NoFault);
+        match checker.parse() {
+            _ if !self.has_partition && !self.has_other_fault => true,
+            // Other faults than partitions can also destroy what was written before them.
+            Ok(Promise::LostWrites | Promise::Resurrection | Promise::Convergence) => {
+                self.has_other_fault || !writes.latencies.is_empty()
+            }
+            Ok(property) if !property.is_deadline() => reads.observations + writes.observations > 0,
+            _ => true,
         }
-        let rank = ((count as f64 - Z * (count as f64).sqrt()) / 2.0) as u64;
-        Some([latencies.microseconds_at(rank)?, latencies.microseconds_at(count + 1 - rank)?])
+    }
+
+    /// Whether operations for running nodes were shed during the faults, because all their clients waited for replies.
+    pub fn lacked_clients(&self) -> bool {
+        let [reads, writes] = self.sum(|it| !matches!(it.side, Side::NoFault | Side::Affected));
+        load::is_notable((reads.shed + writes.shed) as u64, (reads.due + writes.due) as u64)
+    }
+
+    /// Returns how long into a fault the requests to running nodes still failed only after a long wait.
+    pub(super) fn last_timeout(&self) -> Option<Duration> {
+        let [reads, writes] = self.sum(|it| !matches!(it.side, Side::NoFault | Side::Affected));
+        reads.last_timeout.max(writes.last_timeout).map(Duration::from_nanos)
+    }
+
+    /// Describes what the nodes of a run waited long for, if the machine was busy.
+    pub fn busy(&self) -> Option<&str> {
+        self.busy.as_deref()
     }
 
     /// Returns how far reads were behind, beside what the closed form says for `quorum`.
@@ -177,18 +284,11 @@ impl Samples {
     }
 }
 
-/// Whether a healthy server can refuse `operation` because of other clients: an abort, a held lock, an empty queue.
-fn may_be_contention(operation: &Operation) -> bool {
-    use Function::{Acquire, Cas, Dequeue, Other, Release, Transfer, Txn};
-    matches!(operation.outcome, Outcome::Fail)
-        && matches!(operation.f, Txn | Transfer | Cas | Acquire | Release | Dequeue | Other(_))
-}
-
-fn periods<'f>(history: &History, faults: &'f [FaultWindow]) -> Vec<Period<'f>> {
+fn periods<'f>(history: &History, faults: &'f [FaultWindow], warm_up: u64) -> Vec<Period<'f>> {
     let last = windows::last_moment(history);
     let start = history.operations().first().map_or(0, due);
     let first = faults.iter().filter_map(|it| it.asked.or(it.begin)).min().unwrap_or(last);
-    let connected = start + CONNECTING.min(first.saturating_sub(start) / 3);
+    let connected = start + CONNECTING.min(first.saturating_sub(start) / 3).max(warm_up);
     let calm = Period { due: connected..first, deadline: first, fault: None };
     let under_fault = faults.iter().filter_map(|fault| {
         let (begin, end) = windows::in_force(fault, last)?;
@@ -199,11 +299,15 @@ fn periods<'f>(history: &History, faults: &'f [FaultWindow]) -> Vec<Period<'f>> 
     under_fault.chain([calm]).collect()
 }
 
-/// Returns the side of `node` at `moment`, and until when an answer counts. Of several faults the one decides that is
+/// Returns the side of `node` at `moment`, and the period. Of several faults the one decides that is
 /// hardest on the node.
-fn situation(periods: &[Period<'_>], moment: u64, node: &str) -> Option<(Side, u64)> {
+fn situation<'p, 'f>(
+    periods: &'p [Period<'f>],
+    moment: u64,
+    node: &str,
+) -> Option<(Side, &'p Period<'f>)> {
     let in_force = periods.iter().filter(|period| period.due.contains(&moment));
-    let sides = in_force.map(|it| (it.fault.map_or(Side::NoFault, |f| side(f, node)), it.deadline));
+    let sides = in_force.map(|it| (it.fault.map_or(Side::NoFault, |f| side(f, node)), it));
     sides.max_by_key(|(side, _)| (*side != Side::Others, *side))
 }
 

@@ -1,4 +1,4 @@
-//! Writes `sweep.csv`: a line for the reads and one for the writes of each side of each cell.
+//! Writes `sweep.csv`: a line for the reads and one for the writes at each place of each cell.
 
 use std::collections::BTreeSet;
 
@@ -14,16 +14,20 @@ pub(super) fn csv(sweep: &Sweep) -> Vec<u8> {
     let promises: BTreeSet<&str> = promises.map(|promise| promise.name.as_str()).collect();
     let of_promises = promises.iter().flat_map(|&it| [it.to_owned(), format!("{it}_expected")]);
     let mut writer = csv::Writer::from_writer(Vec::new());
-    writer.write_record(COLUMNS.split(' ').map(str::to_owned).chain(of_promises)).expect(IN_MEMORY);
+    let has_datacentres = sweep.cells.iter().any(|it| !it.datacentres.is_empty());
+    let last = has_datacentres.then(|| "datacentre".to_owned());
+    let header = COLUMNS.split(' ').map(str::to_owned).chain(of_promises).chain(last);
+    writer.write_record(header).expect(IN_MEMORY);
     for cell in &sweep.cells {
         let common = of_cell(cell, &promises);
-        for clients in &cell.clients {
+        for (place, clients) in cell.places() {
             for (operation, service) in clients.operations() {
                 let side = clients.side.name();
                 let names = [&cell.configuration, &cell.keyspace, &cell.fault, side, operation];
                 let latency = service.latency_us;
                 let figures = [Some(service.due), Some(latency.count), latency.p50, latency.p99];
-                let line = [&names.map(text)[..], &figures.map(optional), &common].concat();
+                let mut line = [&names.map(text)[..], &figures.map(optional), &common].concat();
+                line.extend(has_datacentres.then(|| text(place.datacentre.unwrap_or_default())));
                 writer.write_record(line).expect(IN_MEMORY);
             }
         }

@@ -9,22 +9,29 @@ use crate::report::markdown::{escape, fenced};
 use crate::text::display_name;
 use crate::text::plain::Style;
 use crate::text::quantity;
+use crate::text::table::Table;
 
-const MARKS: &str = "✓ holds, ~ held in these runs but not guaranteed, ✗ violated, ! violated \
-                     although theory guarantees it, ? unknown. ± is the 95% margin of error, in points.";
+const MARKS: &str = "✓ guaranteed by theory and not violated, ~ not violated in these runs but not \
+                     guaranteed, ○ not exercised, ✗ violated, ! violated although theory guarantees \
+                     it, ? unknown. ± is the 95% margin of error, in points.";
+
+/// A warning names this many cells. The details of each cell have their own.
+const WARNED_CELLS_MAX: usize = 4;
 
 impl Sweep {
     /// Formats the verdicts and the conclusions for a terminal.
     pub fn text(&self, style: Style) -> String {
         let faults = self.faults.iter().filter(|fault| self.under(fault).next().is_some());
         let tables = faults
-            .flat_map(|it| [self.verdict_table(it).text(), self.availability_table(it).text()]);
-        let notes = [MARKS.to_owned(), self.recommendation()].into_iter().chain(self.notes());
+            .flat_map(|it| [self.verdict_table(it).text(), self.served_table(it).plain().text()]);
+        let notes = [MARKS.to_owned(), self.headline()].into_iter().chain(self.notes());
+        let notes = notes.chain(self.warnings());
         tables.chain(notes.map(|note| style.wrap("", &note))).join("\n")
     }
 
     pub(super) fn markdown(&self, remark: &str, samples: &[Samples]) -> String {
-        let sentences = [self.recommendation(), remark.to_owned()].into_iter().chain(self.notes());
+        let sentences = [self.headline(), remark.to_owned()].into_iter().chain(self.notes());
+        let sentences = sentences.chain(self.warnings());
         let mut parts = vec![format!("# {}", self.title())];
         parts.extend(sentences.map(|it| escape(&it)));
         parts.extend([escape(MARKS), fenced(&self.repeat)]);
@@ -33,8 +40,9 @@ impl Sweep {
                 format!("## {}", escape(display_name::sweep_fault(&fault.name))),
                 escape(&fault.about),
                 self.verdict_table(fault).markdown(),
-                self.availability_table(fault).markdown(),
+                self.served_table(fault).plain().markdown(),
             ]);
+            parts.extend(self.latency_tables(fault, false, samples).iter().map(Table::markdown));
         }
         parts.push("## Details".to_owned());
         for (index, cell) in self.cells.iter().enumerate() {
@@ -57,18 +65,26 @@ impl Sweep {
         format!("{configurations} under {}", quantity::counted(self.faults.len() as u64, "fault"))
     }
 
-    /// Says which configurations kept all promises.
-    pub(super) fn recommendation(&self) -> String {
-        let rows = self.rows().into_iter().filter(|(_, cells)| {
-            let mut promises = cells.iter().flat_map(|(_, cell)| &cell.promises);
-            cells.len() == self.faults.len() && promises.all(Promise::is_kept)
+    /// Says which configurations violated no property, and whether that was guaranteed.
+    pub(super) fn headline(&self) -> String {
+        let rows = self.rows();
+        let properties =
+            rows.iter().filter(|it| it.1.len() == self.faults.len()).map(|(name, cells)| {
+                (name, cells.iter().flat_map(|(_, cell)| cell.properties()).collect_vec())
+            });
+        let (guaranteed, others): (Vec<_>, Vec<_>) = properties
+            .filter(|(_, all)| all.iter().all(|it| it.withstood()))
+            .partition(|(_, all)| all.iter().all(|it| it.is_guaranteed()));
+        let groups = [
+            ("Every property is guaranteed, and held under every fault", guaranteed),
+            ("No property was violated in these runs, but not all are guaranteed", others),
+        ];
+        let mut sentences = groups.iter().filter(|it| !it.1.is_empty()).map(|(title, rows)| {
+            format!("{title}: {}.", rows.iter().map(|(name, _)| name).join("; "))
         });
-        match rows.map(|(name, _)| name).join("; ").as_str() {
-            "" => {
-                "No configuration is known to satisfy every property under every fault.".to_owned()
-            }
-            names => format!("Every property held under every fault: {names}."),
-        }
+        Some(sentences.join(" ")).filter(|it| !it.is_empty()).unwrap_or_else(|| {
+            "No configuration is known to satisfy every property under every fault.".to_owned()
+        })
     }
 
     /// Says how runs and theory agree, and what limits the measurements.
@@ -79,6 +95,10 @@ impl Sweep {
                 it.lacks_violation()
             }),
             self.failing_baselines(),
+            self.listed(
+                "Not exercised, because no operation that could violate it succeeded during the fault",
+                |_, it| it.verdict == Verdict::Valid && it.not_exercised,
+            ),
             self.listed("Unknown", |cell, it| {
                 it.verdict == Verdict::Unknown && cell.failing_baseline().is_none()
             }),
@@ -92,17 +112,6 @@ impl Sweep {
             notes
                 .push(format!("Every verdict that theory predicts ({predicted}) is as predicted."));
         }
-        if self
-            .cells
-            .iter()
-            .flat_map(Cell::properties)
-            .any(|it| it.is_kept() && !it.is_guaranteed())
-        {
-            notes.push(
-                "Where theory makes no prediction, ✓ means only that these runs showed no violation."
-                    .to_owned(),
-            );
-        }
         if self.missing_runs > 0 {
             let missing = quantity::counted(self.missing_runs as u64, "run");
             notes.push(format!("The sweep is incomplete: it lacks {missing}."));
@@ -111,15 +120,40 @@ impl Sweep {
             1 => "Runs were made one at a time, so they did not disturb each other.".to_owned(),
             jobs => format!("{jobs} runs shared the machine, which can raise their latencies."),
         });
-        let behind = self.cells.iter().filter(|cell| cell.fell_behind);
-        let cells = behind.map(|cell| self.cell_name(cell)).join("; ");
-        if !cells.is_empty() {
-            notes.push(format!(
-                "The machine was too busy to send operations in time, which raises latencies and \
-                 can lower availability: {cells}."
-            ));
-        }
         notes
+    }
+
+    /// Says where the machine or the clients, and not the servers, may have caused a figure.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        // All keyspaces of a cluster share its machine.
+        let cluster = |cell: &Cell| match display_name::sweep_fault(&cell.fault) {
+            "none" => cell.configuration.clone(),
+            fault => format!("{} under {fault}", cell.configuration),
+        };
+        let list = |describe: &dyn Fn(&Cell) -> Option<String>| {
+            let all = self.cells.iter().filter_map(describe).unique().collect_vec();
+            let more = all.len().saturating_sub(WARNED_CELLS_MAX);
+            let more = (more > 0).then(|| format!("and {more} more"));
+            all.into_iter().take(WARNED_CELLS_MAX).chain(more).join("; ")
+        };
+        let warnings = [
+            (
+                "The machine was busy, which raises latencies and can lower availability",
+                list(&|it| Some(format!("{} ({})", it.busy.as_ref()?, cluster(it)))),
+            ),
+            (
+                "The machine was too busy to send operations in time, which raises latencies and \
+                 can lower availability",
+                list(&|it| it.fell_behind.then(|| cluster(it))),
+            ),
+            (
+                "Operations were never sent, because their clients were waiting for other replies or \
+                 for a connection. They count as unanswered, so use at least rate × timeout clients",
+                list(&|it| it.lacked_clients.then(|| self.cell_name(it))),
+            ),
+        ];
+        let warnings = warnings.into_iter().filter(|(_, cells)| !cells.is_empty());
+        warnings.map(|(title, cells)| format!("{title}: {cells}.")).collect()
     }
 
     /// Lists the cells whose baseline fails, if there are any.
@@ -161,21 +195,12 @@ impl Promise {
         }
     }
 
-    /// Returns the mark with what was observed, which for a violation is the anomaly: `✗ stale reads`.
-    pub(super) fn badge(&self) -> String {
-        let observed = match (self.verdict, self.label()) {
-            (Verdict::Invalid, "linearizable") => "not linearizable",
-            (Verdict::Invalid, label) => label.trim_start_matches("no "),
-            (_, Promise::BASELINE) => "baseline fails",
-            (_, label) => label,
-        };
-        format!("{} {observed}", self.look().0)
-    }
-
     /// Returns the verdict in a word.
     pub(super) fn outcome(&self) -> &'static str {
         match self.verdict {
-            Verdict::Valid => "held",
+            Verdict::Valid if self.not_exercised => "not exercised",
+            Verdict::Valid if self.is_guaranteed() => "held",
+            Verdict::Valid => "not violated in these runs",
             Verdict::Invalid => "violated",
             Verdict::Unknown if self.name == Promise::BASELINE => "fails",
             Verdict::Unknown => "unknown",
@@ -185,7 +210,8 @@ impl Promise {
     /// Returns the mark of the verdict, and its CSS class.
     pub(super) fn look(&self) -> (char, &'static str) {
         match self.verdict {
-            Verdict::Valid if self.is_kept() => ('✓', "kept"),
+            Verdict::Valid if self.not_exercised => ('○', "idle"),
+            Verdict::Valid if self.is_guaranteed() => ('✓', "kept"),
             Verdict::Valid => ('~', "lucky"),
             Verdict::Invalid if self.contradicts_theory() => ('!', "surprise"),
             Verdict::Invalid => ('✗', "broken"),

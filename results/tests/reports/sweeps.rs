@@ -1,5 +1,8 @@
 //! Tests what a sweep measures in a history whose every operation is known, and how it writes that.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use checker::{History, Verdict};
 use itertools::Itertools as _;
 use results::sweep::{Cell, Expected, Heading, Promise, Proportion, Samples, Side, Sweep};
@@ -7,6 +10,10 @@ use serde_json::{Value, json};
 
 /// Returns the samples of a run in which n3 is cut off from the 1st to the 3rd second.
 fn samples() -> Samples {
+    add_run(Samples::default(), "k")
+}
+
+fn add_run(mut samples: Samples, keyspace: &str) -> Samples {
     let cut = json!({ "fault": 1, "kind": "partition", "sides": [["n1", "n2"], ["n3"]] });
     let shed = json!({
         "keyspace": "k", "nodes": ["n3"], "due": 99, "late": 0, "waiting": 0, "seconds": 4, "shed": { "2000": 8 },
@@ -17,6 +24,7 @@ fn samples() -> Samples {
         (3000, "invoke", "end", &cut),
         (3001, "info", "end", &cut),
         (4000, "info", "arrivals", &shed),
+        (4000, "info", "starved", &json!({ "of ms": 4000, "slowest sync ms": 336 })),
     ];
     let event = |ms: u64, process: Value, kind: &str, f: &str, value: &Value| json!({ "time": ms * 1_000_000, "process": process, "type": kind, "f": f, "value": value });
     let mut events =
@@ -42,8 +50,7 @@ fn samples() -> Samples {
     }
     events.sort_by_key(|event| event["time"].as_u64());
     let lines = events.iter().map(Value::to_string).join("\n");
-    let mut samples = Samples::default();
-    samples.add(&History::parse(lines.as_bytes()).expect("a history"), "k");
+    samples.add(&History::parse(lines.as_bytes()).expect("a history"), keyspace);
     samples
 }
 
@@ -59,6 +66,75 @@ fn an_operation_counts_on_its_side_and_is_answered_only_before_the_healing() {
         (Side::Minority, [(1, 8), (0, 2)]),
     ];
     assert_eq!(answered.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn each_data_centre_has_its_own_column() {
+    let nodes = [("east", "n1"), ("north", "n2"), ("west", "n3")];
+    let datacentres = nodes.map(|(name, node)| (name.to_owned(), vec![node.to_owned()])).into();
+    let samples = add_run(Samples::new(&datacentres, Duration::ZERO), "k");
+    let mut sweep = sweep("row", "cut");
+    sweep.cells[0].datacentres = samples.clients_by_datacentre();
+    let scratch = tempfile::tempdir().unwrap();
+    sweep.write(scratch.path()).unwrap();
+    let read = |file: &str| std::fs::read_to_string(scratch.path().join(file)).unwrap();
+    let columns = "| east, no fault | east, majority | north, majority | west, minority |";
+    assert!(read("report.md").contains(columns), "{}", read("report.md"));
+    let csv = read("sweep.csv");
+    let west = csv.lines().filter(|it| it.ends_with(",west")).collect_vec();
+    assert!(west.len() == 2 && west[0].contains("minority,read,8,1"), "{csv}");
+}
+
+#[test]
+fn a_property_is_exercised_only_by_an_operation_that_could_violate_it() {
+    let only_writes = add_run(Samples::default(), "no");
+    let nothing = add_run(Samples::default(), "unused");
+    let no_fault = baseline("write", "ok", 1);
+    for (checker, expected) in [
+        ("stale-reads", [true, false, false, true]),
+        ("linearizability", [true, false, false, true]),
+        ("lost-writes", [true, true, false, true]),
+        ("majority-availability", [true; 4]),
+        ("crashes", [true; 4]),
+    ] {
+        let all = [&samples(), &only_writes, &nothing, &no_fault];
+        assert_eq!(all.map(|it| it.has_exercised(checker)), expected, "{checker}");
+    }
+}
+
+#[test]
+fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
+    for (expected, not_exercised, headline, outcome) in [
+        (Some(Expected::Holds), false, "Every property is guaranteed", "✓ held"),
+        (None, false, "but not all are guaranteed: row", "~ not violated in these runs"),
+        (Some(Expected::Holds), true, "No configuration is known", "○ not exercised"),
+    ] {
+        let mut sweep = sweep("row", "cut");
+        let name = "stale-reads".to_owned();
+        sweep.cells[0].promises = vec![Promise {
+            name,
+            verdict: Verdict::Valid,
+            broken_runs: 0,
+            expected,
+            not_exercised,
+        }];
+        let scratch = tempfile::tempdir().unwrap();
+        sweep.write(scratch.path()).unwrap();
+        let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
+        assert!(page.contains(headline) && page.contains(&format!("{outcome}</td>")), "{page}");
+    }
+}
+
+#[test]
+fn a_slow_disk_and_a_lack_of_clients_are_on_the_page() {
+    let mut sweep = sweep("row", "cut");
+    sweep.cells[0].busy = samples().busy().map(str::to_owned);
+    sweep.cells[0].lacked_clients = samples().lacked_clients();
+    let scratch = tempfile::tempdir().unwrap();
+    sweep.write(scratch.path()).unwrap();
+    let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
+    let (header, _) = page.split_once("</header>").unwrap();
+    assert!(header.contains("an fsync took 336 ms") && header.contains("never sent"), "{header}");
 }
 
 #[test]
@@ -79,7 +155,10 @@ fn the_page_overlays_spectra_that_include_answers_after_the_healing() {
     let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
     let (_, section) = page.split_once("Latency by percentile").unwrap();
     let (figure, _) = section.split_once("</figure>").unwrap();
-    assert!(figure.contains("</i>first") && figure.contains("</i>second"), "{figure}");
+    assert!(
+        figure.contains("</i>first (25% answered)") && figure.contains("</i>second"),
+        "{figure}"
+    );
     assert!(figure.contains("max 1.7"), "{figure}");
 }
 
@@ -123,7 +202,8 @@ fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
     cell.clients = samples.clients();
     cell.staleness = None;
     let name = Promise::BASELINE.to_owned();
-    cell.promises[1] = Promise { name, verdict: Verdict::Unknown, broken_runs: 0, expected: None };
+    cell.promises[1] =
+        Promise { name, verdict: Verdict::Unknown, expected: None, ..cell.promises[1].clone() };
     let scratch = tempfile::tempdir().unwrap();
     sweep.write_with(scratch.path(), "Policy: lww.", &[samples]).unwrap();
     for file in ["report.html", "report.md"] {
@@ -141,9 +221,6 @@ fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
         };
         assert_eq!(["p90", "p99", "stale"].map(has_column), [true, false, false], "{file}");
     }
-    let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
-    let (heat_map, _) = page.split_once("</table>").unwrap();
-    assert!(heat_map.contains(">p90</th>"), "{heat_map}");
 }
 
 /// Returns a sweep of one cell, whose verdicts both differ from theory.
@@ -152,7 +229,13 @@ fn sweep(row: &str, column: &str) -> Sweep {
         |name: &str| vec![Heading { name: name.to_owned(), about: "<script>".to_owned() }];
     let promise = |name: &str, verdict, expected| {
         let broken_runs = usize::from(verdict == Verdict::Invalid);
-        Promise { name: name.to_owned(), verdict, broken_runs, expected: Some(expected) }
+        Promise {
+            name: name.to_owned(),
+            verdict,
+            broken_runs,
+            expected: Some(expected),
+            not_exercised: false,
+        }
     };
     let cell = Cell {
         configuration: row.to_owned(),
@@ -167,6 +250,9 @@ fn sweep(row: &str, column: &str) -> Sweep {
         clients: samples().clients(),
         staleness: samples().staleness("3/1/1".parse().ok()),
         fell_behind: true,
+        datacentres: BTreeMap::new(),
+        busy: None,
+        lacked_clients: false,
     };
     Sweep {
         format: Sweep::FORMAT,

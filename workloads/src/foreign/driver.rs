@@ -99,7 +99,9 @@ impl Driver for LoginDriver {
             Speaks::EtcdTransactions => etcd(login, Reads::Linearizable, CONDITIONS),
             Speaks::Postgres => postgres(login, false),
             Speaks::PostgresImpatient => postgres(login, true),
-            Speaks::Command(words) => Arc::new(CommandConnector::new(words, datatype, login)),
+            Speaks::Command(words) => {
+                Arc::new(CommandConnector::new(words, datatype, login).with_quorums(options))
+            }
         }
     }
 }

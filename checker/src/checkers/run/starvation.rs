@@ -29,6 +29,14 @@ use crate::notes::{Period, Starved};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Starvation;
 
+impl Starvation {
+    /// Describes what the nodes of a run waited long for, such as `an fsync took 336 ms`. `None` if the machine was not
+    /// busy.
+    pub fn cause(history: &History) -> Option<String> {
+        starved(history)
+    }
+}
+
 impl Checker for Starvation {
     fn name(&self) -> &'static str {
         "starvation"

@@ -125,6 +125,7 @@ pub(super) fn variables(
     let data = home.join("data");
     Variables {
         support_nodes: Vec::new(),
+        datacentres: crate::plan::suite::Places::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),

@@ -1,27 +1,36 @@
-//! `schism sweep dynamo`: measures the trade-offs of Dynamo-style quorums on the bundled store.
+//! `schism sweep dynamo`: measures the trade-offs of Dynamo-style quorums on the bundled store or another target.
 
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, ensure};
 use checker::Verdict;
 use clap::Args;
+use clap::builder::ArgPredicate;
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::{Run, Scope};
 use results::sweep::dynamo::Tradeoffs;
 
-use super::{RunnerOptions, add_cases};
+use super::{RunnerOptions, add_cases, read_file};
 use crate::cli::execution::conclude;
 use crate::cli::result::{Reporter, ResultOptions};
 use crate::cli::{Failure, print_error, say, style};
-use crate::trials::sweep::{DynamoTable, Measurements};
+use crate::plan::suite::Embedded;
+use crate::targets::registry;
+use crate::trials::sweep::{DynamoTable, Measurements, Subject};
 
 /// The name under which the cases are reported.
 const SUITE: &str = "dynamo";
 
 const EXAMPLES: &str = "\
 The page shows who is served during faults, latency against staleness, how soon reads are fresh,
-and what a shopping cart loses. Each seed takes about two minutes.
+and what a shopping cart loses. Each seed of the bundled store takes about two minutes.
 
 Examples:
   schism sweep dynamo
+  schism sweep dynamo cassandra                           ONE, QUORUM and ALL on a ready-made target
+  schism sweep dynamo suite.yaml                          a suite with the variables r and w
+  schism sweep dynamo --datacentres 3,2 --wan 30ms        local and global quorums
   schism sweep dynamo --delay 1ms --tail 2ms              faster links
   schism sweep dynamo --fault partition --seeds 1         a first look
 
@@ -32,8 +41,17 @@ Exit codes: 0 the measurements are complete, 1 a property that theory guarantees
 /// Arguments of `schism sweep dynamo`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
-#[command(mut_arg("seeds", |it| it.default_value("2")))]
+#[command(mut_arg("seeds", |it| {
+    let one_seed = ["subject", "target"].map(|name| (name, ArgPredicate::IsPresent, "1"));
+    it.default_value("2").default_value_ifs(one_seed)
+}))]
 pub(super) struct DynamoArguments {
+    /// A ready-made target, or a suite that says how its R and W are set; either runs one seed by default [default: the bundled store]
+    #[arg(value_name = "TARGET|SUITE")]
+    subject: Option<PathBuf>,
+    /// A ready-made target, even if a file has its name
+    #[arg(long, conflicts_with = "subject")]
+    target: Option<String>,
     #[command(flatten)]
     runner: RunnerOptions,
     #[command(flatten)]
@@ -47,10 +65,10 @@ pub(super) fn sweep(arguments: &DynamoArguments) -> Result<u8, Failure> {
 }
 
 fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let (setup, grid) = arguments.table.compose().map_err(Failure::usage)?;
+    let subject = subject(arguments).map_err(Failure::usage)?;
+    let (setup, grid) = arguments.table.compose(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let home = &runner.home;
-    print_error("runs include weak configurations, so most are expected to be invalid");
     let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
     if sweep.runs == 0 {
         return conclude(Verdict::Unknown, ended);
@@ -74,6 +92,27 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
         page.display()
     ))?;
     conclude(verdict.max(completeness), ended)
+}
+
+fn subject(arguments: &DynamoArguments) -> Result<Subject> {
+    let file = arguments.subject.as_deref();
+    let name = file.map(|it| it.display().to_string()).or(arguments.target.clone());
+    let name = name.unwrap_or_else(|| "schism".to_owned());
+    let targets = registry::names();
+    let is_target = targets.contains(&name);
+    let is_suite = |file: &&Path| {
+        file.exists() && !(is_target && file.is_dir())
+            || !is_target && Embedded::named(&name).is_some()
+    };
+    if let Some(file) = file.filter(is_suite) {
+        return Ok(Subject::suite(&name, &read_file(file)?));
+    }
+    ensure!(
+        is_target,
+        "there is no file or target `{name}`; the targets are {}",
+        targets.join(", ")
+    );
+    Ok(Subject::target(&name))
 }
 
 /// Names each check and each unchecked subject once, instead of for each of some thirty keyspaces.

@@ -82,6 +82,18 @@ impl ClusterSpec {
     }
 }
 
+/// Divides the `replicas` of a key among the data centres, as evenly as their nodes allow.
+pub(crate) fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, usize> {
+    let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
+    let turns =
+        (0..rounds).flat_map(|round| datacentres.iter().filter(move |it| round < it.1.len()));
+    let mut counts: BTreeMap<_, _> = datacentres.keys().map(|name| (name.as_str(), 0)).collect();
+    for (name, _) in turns.take(replicas) {
+        *counts.entry(name).or_default() += 1;
+    }
+    counts
+}
+
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
 pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
     let cluster = &suite.cluster;

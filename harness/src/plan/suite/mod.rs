@@ -29,6 +29,7 @@ pub(crate) mod known_failures;
 mod locate;
 mod parse;
 mod placement;
+mod quorums;
 mod rate;
 pub(crate) mod roles;
 pub(crate) mod store_options;
@@ -57,7 +58,7 @@ use crate::plan::schema::values::{DurationText, NodeGroups, NodeName, NodeWeight
 use crate::plan::targets::TargetSpec;
 
 pub use datacentres::Places;
-pub(crate) use datacentres::known_datacentre;
+pub(crate) use datacentres::{known_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
 #[cfg(test)]
 pub(crate) use embedded::smoke_with;

@@ -27,7 +27,16 @@ impl Suite {
         name: &str,
         text: &str,
     ) -> Result<Suite, SuiteError> {
-        Suite::parse_checked(name, text, &Values::new(), validate_with_optional_workloads)
+        Suite::parse_cluster(name, text, &Values::new())
+    }
+
+    /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
+    pub(crate) fn parse_cluster(
+        name: &str,
+        text: &str,
+        values: &Values,
+    ) -> Result<Suite, SuiteError> {
+        Suite::parse_checked(name, text, values, validate_with_optional_workloads)
     }
 
     fn parse_checked(

@@ -9,7 +9,7 @@ use workloads::WorkloadSpec;
 
 use super::locate::{Step, display};
 use super::rate::HIGHEST_OPEN;
-use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts, roles};
+use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts, quorums, roles};
 use crate::plan::fault::AnyFault;
 use crate::plan::suite::{NODES_MAX, known_datacentre};
 use crate::plan::targets::interface::TargetLookup as _;
@@ -93,6 +93,7 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mist
     }
     validate_cluster(suite)?;
     workloads(suite)?;
+    quorums::validate(suite)?;
     phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {

@@ -13,7 +13,9 @@ use workloads::{BoxFuture, Driver, Speaks, Standing};
 use super::inspection::Inspector;
 use super::keyspaces::KeyspaceApi;
 use super::membership::MembershipApi;
-use super::{Capability, DEFAULT_PORT, IsolatedRead, Launch, NodeContext, NodeGroup, Sign};
+use super::{
+    Capability, DEFAULT_PORT, IsolatedRead, Launch, NodeContext, NodeGroup, Quorums, Sign,
+};
 use crate::plan::suite::{Mistake, Suite};
 use crate::plan::{Plan, compat};
 
@@ -242,6 +244,7 @@ pub struct Deployment {
     pub(crate) replicas: Option<usize>,
     /// `None`: local reads need no partition.
     pub(crate) isolated_reads: Option<IsolatedRead>,
+    pub(crate) quorums: Quorums,
 }
 
 /// Finds the target that a cluster names. The registry of targets implements this.

@@ -20,6 +20,7 @@ mod login;
 mod marks;
 pub mod membership;
 mod node;
+mod quorums;
 mod role;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,7 @@ pub use marks::Sign;
 pub(crate) use marks::fatal_patterns;
 pub(crate) use node::{ContainerOptions, Shell};
 pub use node::{Launch, NodeContext, Peer};
+pub use quorums::Quorums;
 pub use role::NodeRole;
 pub use sandbox::process::StopSignal;
 
@@ -156,6 +158,9 @@ pub struct Description {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub replicas: Option<usize>,
+    /// How R and W are set, and what they guarantee, for `schism sweep dynamo`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorums: Option<Quorums>,
     /// For servers without local reads: a read that a node answers alone while it is partitioned from all
     /// others, `read-replica` or `read`. Needs `replicas`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -324,6 +329,10 @@ impl Description {
             host_names: if own.host_names.is_empty() { base.host_names } else { own.host_names },
             promote: if own.promote.is_empty() { base.promote } else { own.promote },
             replicas: own.replicas.or(base.replicas),
+            // Another client may ignore the quorums of a request.
+            quorums: own.quorums.or(base
+                .quorums
+                .map(|it| Quorums { per_request: it.per_request && has_same_client, ..it })),
             // Another client's `read_replica` may be a local read, or none.
             isolated_reads: own.isolated_reads.or(base.isolated_reads.filter(|_| has_same_client)),
             repair: own.repair.or(base.repair),

@@ -11,7 +11,7 @@ use sandbox::image::{HealthCheck, RunOptions};
 use workloads::BoxFuture;
 
 use super::{MayExit, NodeGroup, RestartPolicy, StartCondition, StopSignal};
-use crate::plan::suite::Timeouts;
+use crate::plan::suite::{Places, Timeouts};
 
 /// A node's addresses and directories. Paths are those of the node's machine.
 #[derive(Clone)]
@@ -35,6 +35,7 @@ pub struct NodeContext {
     pub(crate) schism: PathBuf,
     /// The groups of all nodes.
     pub(crate) groups: Arc<[NodeGroup]>,
+    pub(crate) datacentres: Places,
     pub(crate) timeouts: Timeouts,
     pub(crate) machine: Arc<dyn Shell>,
 }

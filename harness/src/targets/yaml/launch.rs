@@ -7,7 +7,7 @@ use sandbox::image::ENTRYPOINT;
 
 use super::Definition;
 use crate::cluster::http::Endpoint;
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{Mistake, spread_replicas, steps};
 use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use crate::targets::Target as _;
 use crate::targets::templates::{Templates, Variables};
@@ -20,7 +20,12 @@ impl Definition {
         let replicas = replicas.map_or(members, |it| it.min(members));
         // Validation has reported the mistakes.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
-        let templates = Templates::new(&groups, variables).with(context! { replicas });
+        let mut datacentres = variables.datacentres.iter();
+        let datacentre =
+            datacentres.find(|it| it.1.contains(&variables.node)).map_or("", |it| it.0);
+        let replicas_by_datacentre = spread_replicas(&variables.datacentres, replicas);
+        let placement = context! { replicas, datacentre, replicas_by_datacentre };
+        let templates = Templates::new(&groups, variables).with(placement);
         match connection {
             Some(Ok(connection)) => templates.with(context! { connection }),
             _ => templates,

@@ -87,7 +87,7 @@ impl Definition {
             return Err(Mistake::at(steps!["cluster", "target", "client"], message));
         }
         operations::validate(&description.operations)?;
-        validate_replicas(&description)?;
+        validate_replicas(&description, &client)?;
         for role in &mut description.roles {
             if role.nodes.is_empty() && role.kind() != NodeKind::Tested {
                 role.nodes.push(role.name.clone());
@@ -146,9 +146,13 @@ fn has_client(node: &NodeContext) -> bool {
     node.group().serves_clients || node.group().ready_made.is_some()
 }
 
-fn validate_replicas(description: &Description) -> Result<(), Mistake> {
+fn validate_replicas(description: &Description, client: &Speaks) -> Result<(), Mistake> {
     let mistake = |key: &str, message| Mistake::at(steps!["cluster", "target", key], message);
+    let is_per_request = description.quorums.as_ref().is_some_and(|it| it.per_request);
     match (description.replicas, description.isolated_reads) {
+        _ if is_per_request && !matches!(client, Speaks::Command(_)) => {
+            Err(mistake("quorums", "`per-request` needs a client with a `command`"))
+        }
         (Some(0), _) => Err(mistake("replicas", "must be at least 1")),
         (None, Some(_)) => Err(mistake("isolated-reads", "needs `replicas`").help(
             "their number shows whether a \"not found\" may come from a node that does not own the key",
@@ -201,6 +205,7 @@ impl Target for Definition {
             has_role_with_failover: self.ready_made_roles().any(|(_, it)| !it.promote.is_empty()),
             replicas: self.description.replicas,
             isolated_reads: self.description.isolated_reads,
+            quorums: self.description.quorums.clone().unwrap_or_default(),
             ..Deployment::default()
         }
     }

@@ -1,6 +1,7 @@
 //! The cells of a sweep or a matrix: a suite for each configuration under each fault, and what is expected of it.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Result;
 use itertools::Itertools as _;
@@ -23,6 +24,8 @@ pub(crate) struct Grid {
     pub(crate) configurations: Vec<Heading>,
     pub(crate) faults: Vec<Heading>,
     pub(crate) cells: Vec<Cell>,
+    /// How long the servers take to notice a fault. Zero if that is not known.
+    pub(crate) detection: Duration,
 }
 
 /// One configuration under one fault.
@@ -33,8 +36,10 @@ pub(crate) struct Cell {
     pub(crate) suite: Suite,
     /// `None` for the user's own faults, to which the rules of [`theory`] do not apply.
     pub(super) ready_made: Option<Fault>,
-    /// The predictions of a table file.
+    /// The predictions of a table file, or of the built-in table where [`theory`] has none.
     pub(crate) predictions: Vec<Prediction>,
+    /// How long the servers need before their latencies count.
+    pub(super) warm_up: Duration,
 }
 
 impl Grid {
@@ -51,6 +56,7 @@ impl Grid {
             suite,
             ready_made: None,
             predictions: Vec::new(),
+            warm_up: Duration::ZERO,
         });
         self.cells.last_mut().expect("a cell was just added")
     }
@@ -101,7 +107,7 @@ impl Cell {
     /// Returns what is expected of `checker` in `keyspace`. The last prediction for it overrides theory.
     pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
         let theory = || theory::expected(&self.suite, keyspace, self.ready_made?, checker);
-        let prediction = self.predictions.iter().rfind(|it| it.covers(checker));
+        let prediction = self.predictions.iter().rfind(|it| it.covers(keyspace, checker));
         prediction.map(|it| it.expected.clone()).or_else(theory)
     }
 }

@@ -31,7 +31,7 @@ use itertools::Itertools as _;
 use results::sweep::{Samples, Sweep};
 
 pub(crate) use self::axes::Axes;
-pub(crate) use self::dynamo::DynamoTable;
+pub(crate) use self::dynamo::{DynamoTable, Subject};
 pub(crate) use self::faults::{Fault, Faults};
 pub(crate) use self::grid::{Cell, Grid};
 pub(crate) use self::table::Table;
@@ -83,13 +83,17 @@ impl Runner {
                 report(&format!(
                     "{runs}/{all}  {}, seed {seed}: {}{left}",
                     cell.title(),
-                    outcome.verdict
+                    tallies[at].describe(&outcome)
                 ));
                 tallies[at].add(seed, &outcome);
                 for keyspace in
                     cell.suite.workloads.iter().map(|it| it.workload.keyspace()).unique()
                 {
-                    samples.entry((at, keyspace)).or_default().add(&history, keyspace);
+                    let empty = || {
+                        Samples::new(&cell.suite.cluster.datacentres, grid.detection)
+                            .after(cell.warm_up)
+                    };
+                    samples.entry((at, keyspace)).or_insert_with(empty).add(&history, keyspace);
                 }
                 Ok(())
             })

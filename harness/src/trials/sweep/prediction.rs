@@ -8,6 +8,10 @@ use std::collections::BTreeMap;
 use itertools::Itertools as _;
 use results::sweep::Expected;
 
+const MARKS: [char; 2] = ['✓', '✗'];
+/// Characters that people take for one of the marks.
+const SIMILAR_MARKS: [char; 12] = ['✔', '✅', '☑', '√', '🗸', '✘', '✕', '✖', '❌', '❎', '☒', '🗴'];
+
 /// The prediction for one property, or for all.
 #[derive(Clone, Debug)]
 pub(crate) struct Prediction {
@@ -16,6 +20,8 @@ pub(crate) struct Prediction {
     /// The checkers that report its violation.
     pub(super) checkers: Vec<String>,
     pub(super) expected: Expected,
+    /// `None`: all keyspaces of the cell.
+    pub(super) keyspace: Option<String>,
 }
 
 impl Prediction {
@@ -23,8 +29,9 @@ impl Prediction {
         self.expected == Expected::Holds
     }
 
-    pub(super) fn covers(&self, checker: &str) -> bool {
-        self.checkers.iter().any(|it| it == checker)
+    pub(super) fn covers(&self, keyspace: &str, checker: &str) -> bool {
+        self.keyspace.as_ref().is_none_or(|it| it == keyspace)
+            && self.checkers.iter().any(|it| it == checker)
     }
 }
 
@@ -36,7 +43,7 @@ pub(super) fn parse(
     names: &BTreeMap<String, String>,
     available: &[String],
 ) -> Result<Vec<Prediction>, String> {
-    const MARKS: [char; 2] = ['✓', '✗'];
+    refuse_mistyped(cell, names)?;
     let mut predictions = Vec::new();
     let mut words = cell.split_whitespace().peekable();
     while let Some(word) = words.next() {
@@ -54,9 +61,27 @@ pub(super) fn parse(
         } else {
             Expected::Breaks(reason)
         };
-        predictions.push(Prediction { property: property.to_owned(), checkers, expected });
+        let property = property.to_owned();
+        predictions.push(Prediction { property, checkers, expected, keyspace: None });
     }
     Ok(predictions)
+}
+
+/// Refuses a word that is meant as a prediction, but would be read as part of a reason.
+fn refuse_mistyped(cell: &str, names: &BTreeMap<String, String>) -> Result<(), String> {
+    let words = std::iter::once("").chain(cell.split_whitespace()).tuple_windows();
+    for (previous, word) in words.filter(|(_, word): &(_, &str)| !word.ends_with(MARKS)) {
+        // A violation needs a reason, which may begin with any plain word.
+        let begins_reason = previous.ends_with('✗') && word.chars().all(char::is_alphanumeric);
+        let names_property = names.keys().any(|name| word.starts_with(name.as_str()));
+        if word.contains(MARKS) || word.contains(SIMILAR_MARKS) || names_property && !begins_reason
+        {
+            return Err(format!(
+                "`{word}` looks like a prediction, but does not end with ✓ (U+2713) or ✗ (U+2717)"
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn checkers(
@@ -93,6 +118,19 @@ mod tests {
         let parsed = cell.iter().map(|it| (it.property.as_str(), it.expected.clone()));
         let expected = [("LIN", Expected::Breaks("slow clock".into())), ("NLW", Expected::Holds)];
         assert_eq!(parsed.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_mistyped_prediction_does_not_become_a_reason() {
+        for word in ["NLW✔", "NLW✓\u{fe0f}", "NLW✓,", "NLW", "NLWx", "NLW ✓", "nlw✅", "NWL✘", "✔"]
+        {
+            for before in ["LIN✓", "LIN✗ why"] {
+                let error = parse_cell(&format!("{before} {word}")).unwrap_err();
+                assert!(error.contains("U+2713"), "{before} {word}: {error}");
+            }
+        }
+        assert!(parse_cell("LIN✗ NLW✔ why").is_err());
+        assert!(parse_cell("LIN✗ LINK is cut, 2 × 3 NLW✓ as (LIN) says").is_ok());
     }
 
     #[test]

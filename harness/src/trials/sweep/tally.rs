@@ -62,7 +62,8 @@ impl<'c> Tally<'c> {
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
         let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
-        let mut promises = checkers.map(|checker| self.property(keyspace, checker)).collect_vec();
+        let mut promises =
+            checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
         if samples.baseline_fails() {
             mark_failing_baseline(&mut promises);
         }
@@ -76,18 +77,45 @@ impl<'c> Tally<'c> {
             clients: samples.clients(),
             staleness: samples.staleness(theory::quorum(&self.cell.suite, keyspace)),
             fell_behind: samples.fell_behind(),
+            datacentres: samples.clients_by_datacentre(),
+            busy: samples.busy().map(str::to_owned),
+            lacked_clients: samples.lacked_clients(),
         }
     }
 
-    fn property(&self, keyspace: &str, checker: &str) -> Promise {
+    /// Describes the outcome of a run for a line of progress. Weak configurations are there to show anomalies, so
+    /// only a violation that theory rules out is called invalid.
+    pub(super) fn describe(&self, outcome: &Outcome) -> String {
+        let violated = outcome.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+        let (ruled_out, possible): (Vec<_>, Vec<_>) = violated.partition(|it| {
+            let keyspace = it.keyspace.as_deref().unwrap_or_default();
+            self.expected(keyspace, &it.checker) == Some(Expected::Holds)
+        });
+        let names =
+            |findings: &[&Finding]| findings.iter().map(|it| &it.checker).unique().join(", ");
+        if !ruled_out.is_empty() {
+            format!("invalid, although theory guarantees {}", names(&ruled_out))
+        } else if !possible.is_empty() {
+            format!("anomalies that nothing rules out ({})", names(&possible))
+        } else {
+            outcome.verdict.to_string()
+        }
+    }
+
+    fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
+        self.cell.expected(keyspace, checker).or((checker == CRASHES).then_some(Expected::Holds))
+    }
+
+    fn property(&self, keyspace: &str, checker: &str, samples: &Samples) -> Promise {
         let checkers = [checker.to_owned()];
         let verdicts = self.runs.values().map(|run| run.verdict(Some(keyspace), &checkers));
-        let crash = (checker == CRASHES).then_some(Expected::Holds);
+        let verdict = self.verdict(Some(keyspace), &checkers);
         Promise {
             name: checker.to_owned(),
-            verdict: self.verdict(Some(keyspace), &checkers),
+            verdict,
             broken_runs: verdicts.filter(|verdict| *verdict == Verdict::Invalid).count(),
-            expected: self.cell.expected(keyspace, checker).or(crash),
+            expected: self.expected(keyspace, checker),
+            not_exercised: verdict == Verdict::Valid && !samples.has_exercised(checker),
         }
     }
 }
@@ -98,7 +126,13 @@ fn mark_failing_baseline(properties: &mut Vec<Promise>) {
         property.verdict = property.verdict.max(Verdict::Unknown);
     }
     let name = Promise::BASELINE.to_owned();
-    properties.push(Promise { name, verdict: Verdict::Unknown, broken_runs: 0, expected: None });
+    properties.push(Promise {
+        name,
+        verdict: Verdict::Unknown,
+        broken_runs: 0,
+        expected: None,
+        not_exercised: false,
+    });
 }
 
 /// Whether a finding is shown as a property. Those about the whole run are shown only if they are violations.
@@ -214,6 +248,20 @@ pub(super) mod tests {
     fn a_run_whose_fault_had_no_effect_shows_no_promise_kept() {
         assert_eq!(result(&[[Valid, Unknown, Valid]]).promises[0].verdict, Unknown);
         assert_eq!(result(&[[Valid, Unknown, Valid], [Valid; 3]]).promises[0].verdict, Valid);
+    }
+
+    #[test]
+    fn progress_calls_a_run_invalid_only_if_theory_rules_its_anomaly_out() {
+        for (options, checker, is_invalid) in [
+            ("--r 1 --w 1", "stale-reads", false),
+            ("--target etcd", "stale-reads", false),
+            ("--r 2 --w 2", "stale-reads", true),
+            ("--r 1 --w 1", CRASHES, true),
+        ] {
+            let cell = grid(options, &[]).unwrap().cells.remove(0);
+            let line = Tally::new(&cell).describe(&outcome(&[(checker, Invalid)]));
+            assert!(line.contains(checker) && line.contains("invalid") == is_invalid, "{line}");
+        }
     }
 
     #[test]

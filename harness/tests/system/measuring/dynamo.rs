@@ -5,6 +5,8 @@ use results::sweep::Sweep;
 use serde_json::Value;
 
 use super::{Scratch, browser};
+use crate::require;
+use crate::workspace::project;
 
 /// Slow links make timeouts long and races wide, so that a busy machine changes no outcome.
 const SMALL: &str = "sweep dynamo --nodes 3 --r 1 --seeds 1 --delay 30ms --tail 5ms";
@@ -81,4 +83,73 @@ fn too_few_samples_give_no_recommendation() {
     assert!(
         scratch.read("runs/sweep/latest/report.html").contains("Too few samples of availability")
     );
+}
+
+/// Runs a sweep until a busy machine has left all `rows` of its availability known. Returns its exit code.
+fn sweep_until_known(scratch: &Scratch, line: &str, rows: usize) -> (Option<i32>, Value) {
+    let sweeps = (0..4).map(|_| (scratch.command(line).output().unwrap(), results(scratch)));
+    let mut sweeps = sweeps.map(|(output, results)| (output.status.code(), results));
+    let is_known = |it: &Value| it["availability"].as_array().unwrap().len() == rows;
+    sweeps.find(|(code, results)| *code != Some(2) || is_known(results)).expect("known cells")
+}
+
+/// Returns whether reads and writes were answered at each place of a row of availability.
+fn answers(row: &Value) -> Vec<[bool; 2]> {
+    let places = row["sides"].as_array().unwrap().iter();
+    places.map(|it| ["reads", "writes"].map(|kind| count(&it[kind]) > 0)).collect()
+}
+
+/// Returns a directory with the example server in `mode`.
+fn example(mode: &str) -> Scratch {
+    require::target(&["python3"]);
+    let scratch = Scratch::new();
+    for file in ["server.py", "client.py", "suite.yaml"] {
+        let text = std::fs::read_to_string(project("ci/examples/quorums").join(file)).unwrap();
+        scratch.write(file, &text.replace("mode: strict", &format!("mode: {mode}")));
+    }
+    scratch
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn the_requests_of_another_target_get_their_quorums() {
+    let scratch = example("strict");
+    let line = "sweep dynamo suite.yaml --r 1,2 --w 2 --fault partition --lasting 3s --rate 30";
+    let (code, results) = sweep_until_known(&scratch, line, 2);
+    assert!(matches!(code, Some(0 | 2)), "{code:?}: {results}");
+    assert_eq!(answers(&results["availability"][0]), [[true, true], [true, false]]);
+    assert_eq!(answers(&results["availability"][1]), [[true, true], [false, false]]);
+    assert_eq!(results["convergence"][0]["times_ms"].as_array().unwrap().len(), 1, "{results}");
+    assert!(!results["gaps"].to_string().contains("no quorum"), "{results}");
+    assert!(results["left_out"].to_string().contains("Shopping carts"), "{results}");
+    browser::look_at(&scratch.path("runs/sweep/latest/report.html"), 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_target_whose_quorums_are_not_as_strict_as_it_claims_fails() {
+    let scratch = example("impatient");
+    let line = "sweep dynamo suite.yaml --r 2 --w 2 --fault partition --lasting 3s --rate 60";
+    let text = scratch.schism(line, 1);
+    assert!(text.contains("A guaranteed property was violated"), "{text}");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_cut_link_leaves_local_quorums_to_both_data_centres_and_global_ones_to_the_larger() {
+    let scratch = Scratch::new();
+    let line = "sweep dynamo --datacentres 3,2 --r LOCAL_QUORUM,QUORUM --w LOCAL_QUORUM,QUORUM \
+                --fault partition --seeds 1 --lasting 2s --rate 60 --delay 20ms";
+    let (code, results) = sweep_until_known(&scratch, line, 4);
+    assert!(matches!(code, Some(0 | 2)), "{code:?}: {results}");
+    let row = |level: &str| {
+        let mut rows = results["availability"].as_array().unwrap().iter();
+        rows.find(|it| it["keyspace"]["levels"] == serde_json::json!([level, level])).unwrap()
+    };
+    assert_eq!(row("QUORUM")["sides"][1]["datacentre"], "west");
+    assert_eq!(answers(row("LOCAL_QUORUM")), [[true; 2], [true; 2]]);
+    assert_eq!(answers(row("QUORUM")), [[true; 2], [false; 2]]);
+    let is_stale = ["LOCAL_QUORUM", "QUORUM"].map(|level| count(&row(level)["stale"]) > 0);
+    assert_eq!(is_stale, [true, false]);
+    browser::look_at(&scratch.path("runs/sweep/latest/report.html"), 0);
 }

@@ -6,7 +6,7 @@
 use itertools::Itertools as _;
 use serde::Serialize;
 
-use super::availability::Availability;
+use super::availability::{Availability, Served};
 use super::cart::Cart;
 use super::freshness::Cost;
 use super::{Experiment, Keyspace, Tradeoffs};
@@ -20,21 +20,24 @@ pub(super) struct Recommendation {
     pub(super) reason: String,
 }
 
-impl Recommendation {
-    fn new(need: &'static str, keyspace: Keyspace, reason: String) -> Recommendation {
-        let choice = format!(
-            "{}, {} quorums, {}",
-            keyspace.sizes(),
-            keyspace.quorum(),
-            keyspace.policy_in_words()
-        );
-        Recommendation { need, choice, reason }
-    }
-}
+const FRESH_READS: &str = "No stale reads";
+/// A place that answers this share of its reads and of its writes keeps serving.
+const SERVING_MIN: f64 = 0.9;
 
 impl Tradeoffs {
     pub(super) fn advise(&self) -> Vec<Recommendation> {
-        [self.for_speed(), self.for_fresh_reads(), self.for_carts()].into_iter().flatten().collect()
+        let fresh = self.for_fresh_reads().or_else(|| self.against_fresh_reads());
+        let all = [self.for_speed(), fresh, self.for_datacentres(), self.for_carts()];
+        all.into_iter().flatten().collect()
+    }
+
+    fn recommend(&self, need: &'static str, keyspace: Keyspace, reason: String) -> Recommendation {
+        let mut choice = keyspace.sizes();
+        if self.setup.target.is_none() {
+            choice =
+                format!("{choice}, {} quorums, {}", keyspace.quorum(), keyspace.policy_in_words());
+        }
+        Recommendation { need, choice, reason }
     }
 
     fn for_speed(&self) -> Option<Recommendation> {
@@ -51,10 +54,13 @@ impl Tradeoffs {
                 last.after_ms.end
             );
         }
-        if !keyspace.overlaps(self.setup.n) {
+        if !self.setup.guarantees_fresh_reads(keyspace) {
             reason += " Reads can stay stale for as long as a partition lasts.";
         }
-        Some(Recommendation::new("Lowest latency, as for a cache", keyspace, reason))
+        if self.has_lost_writes(keyspace) {
+            reason += " It lost acknowledged writes.";
+        }
+        Some(self.recommend("Lowest latency, as for a cache", keyspace, reason))
     }
 
     /// Chooses the overlapping quorums whose rarer kind of answer is most frequent on the larger side of each fault.
@@ -62,23 +68,70 @@ impl Tradeoffs {
         let candidates = self.costs.iter().filter(|cost| {
             let faults = self.under_faults(cost.keyspace);
             let was_fresh = cost.stale.count == 0 && faults.iter().all(|it| it.stale.count == 0);
-            cost.keyspace.overlaps(self.setup.n) && !faults.is_empty() && was_fresh
+            let is_intact = was_fresh && !self.has_lost_writes(cost.keyspace);
+            self.setup.guarantees_fresh_reads(cost.keyspace) && !faults.is_empty() && is_intact
         });
         let served = |cost: &Cost| -> f64 {
-            let sides =
-                self.under_faults(cost.keyspace).into_iter().filter_map(|it| it.sides.first());
-            sides.map(|it| it.reads.value().min(it.writes.value())).sum()
+            let faults = self.under_faults(cost.keyspace).into_iter();
+            faults.filter_map(|it| it.lasting().first()).map(Served::least).sum()
         };
         // Larger quorums than necessary can only seem more available, by chance.
         let smallest = candidates.min_set_by_key(|it| it.keyspace.r + it.keyspace.w);
         let cost = smallest.into_iter().max_by(|a, b| served(a).total_cmp(&served(b)))?;
+        let limit = match self.setup.target {
+            None => "for that, or under clock skew, use the policy register or consensus.",
+            Some(_) => {
+                "an update that depends on a read, as of a balance, also needs a conditional write. \
+                 Durability across a power loss was not tested."
+            }
+        };
         let reason = format!(
-            "Strict quorums with R + W > N overlap, so a read sees every acknowledged write, if clocks agree. {} {} \
-             This is not linearizable: for that, or under clock skew, use the policy register or consensus.",
+            "These quorums are strict and overlap, so a read sees every acknowledged write, if clocks agree. {} {} \
+             This is not linearizable: {limit}",
             describe_latency(cost),
             self.describe_availability(cost.keyspace)
         );
-        Some(Recommendation::new("No stale reads", cost.keyspace, reason))
+        Some(self.recommend(FRESH_READS, cost.keyspace, reason))
+    }
+
+    /// Says why no configuration of another target qualifies.
+    fn against_fresh_reads(&self) -> Option<Recommendation> {
+        let target = self.setup.target.as_ref()?;
+        let reason = if self.costs.iter().all(|it| it.keyspace.is_best_effort) {
+            format!(
+                "The target {target} does not declare `quorums.strict`, so it may answer with fewer \
+                 replicas than were asked for. Even R + W > N then guarantees nothing."
+            )
+        } else {
+            "None of the measured quorums both overlap and kept every acknowledged write."
+                .to_owned()
+        };
+        Some(Recommendation { need: FRESH_READS, choice: "No setting".to_owned(), reason })
+    }
+
+    /// Chooses the largest quorums with which every running data centre serves under every fault.
+    fn for_datacentres(&self) -> Option<Recommendation> {
+        self.setup.datacentres.first()?;
+        let keeps_serving = |it: &&Availability| {
+            let mut places =
+                self.under_faults(it.keyspace).into_iter().flat_map(Availability::lasting);
+            places.all(|it| it.least() >= SERVING_MIN)
+        };
+        let candidates = self.availability.iter().filter(keeps_serving).map(|it| it.keyspace);
+        let keyspace = candidates.max_by_key(|it| it.r + it.w)?;
+        let stale = self.under_faults(keyspace).into_iter().map(|it| it.stale);
+        let stale = stale.max_by(|a, b| a.value().total_cmp(&b.value()))?;
+        let reason = format!(
+            "Each running data centre answered reads and writes under every fault. {} A read can miss the \
+             writes of another data centre: {} were stale under the worst fault.",
+            describe_latency(self.cost(keyspace)?),
+            stale.percent()
+        );
+        Some(self.recommend("Every data centre keeps serving", keyspace, reason))
+    }
+
+    fn has_lost_writes(&self, keyspace: Keyspace) -> bool {
+        self.losses.iter().any(|it| is_same(it.keyspace, keyspace))
     }
 
     fn for_carts(&self) -> Option<Recommendation> {
@@ -99,7 +152,7 @@ impl Tradeoffs {
             cart.reads_with_siblings.percent(),
             if cart.keyspace.is_sloppy { ", and tolerate stale reads" } else { "" }
         );
-        Some(Recommendation::new("No lost updates, as for a cart", cart.keyspace, reason))
+        Some(self.recommend("No lost updates, as for a cart", cart.keyspace, reason))
     }
 
     fn cost(&self, keyspace: Keyspace) -> Option<&Cost> {
@@ -108,15 +161,15 @@ impl Tradeoffs {
 
     /// Returns the availability of the same quorums under each fault.
     pub(super) fn under_faults(&self, keyspace: Keyspace) -> Vec<&Availability> {
-        let is_same =
-            |it: Keyspace| it.sizes() == keyspace.sizes() && it.is_sloppy == keyspace.is_sloppy;
-        self.availability.iter().filter(|it| is_same(it.keyspace)).collect()
+        self.availability.iter().filter(|it| is_same(it.keyspace, keyspace)).collect()
     }
 
     fn describe_availability(&self, keyspace: Keyspace) -> String {
-        let sides = self.under_faults(keyspace).into_iter().flat_map(|it| &it.sides);
-        let mut clauses = sides.map(|it| {
+        let faults = self.under_faults(keyspace).into_iter();
+        let places = faults.flat_map(|fault| fault.lasting().iter().map(move |it| (fault, it)));
+        let mut clauses = places.map(|(fault, it)| {
             let place = match it.side {
+                _ if it.datacentre.is_some() => &format!("in {}", fault.place(it)),
                 Side::Majority => "in a partition's majority",
                 Side::Minority => "in its minority",
                 _ => "with a node down",
@@ -127,7 +180,16 @@ impl Tradeoffs {
     }
 }
 
+/// Whether two keyspaces, of any experiments, have the same quorums.
+fn is_same(one: Keyspace, other: Keyspace) -> bool {
+    one.levels() == other.levels() && one.is_sloppy == other.is_sloppy
+}
+
 fn describe_latency(cost: &Cost) -> String {
-    let [read, write] = [&cost.reads, &cost.writes].map(|it| latency(it.latency_us.p50));
-    format!("The median read took {read}, and the median write {write}.")
+    let mut sentences = cost.places().into_iter().map(|(datacentre, latencies)| {
+        let [read, write] = latencies.map(|it| latency(it.latency_us.p50));
+        let place = datacentre.map(|name| format!(" in {name}")).unwrap_or_default();
+        format!("The median read{place} took {read}, and the median write {write}.")
+    });
+    sentences.join(" ")
 }

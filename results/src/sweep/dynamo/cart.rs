@@ -9,7 +9,8 @@ use checker::{Function, History, Operation, Value};
 use itertools::Itertools as _;
 use serde::Serialize;
 
-use super::availability::{clients_of_live_nodes, time_to_quiescence};
+use super::availability::clients_of_live_nodes;
+use super::convergence::time_to_quiescence;
 use super::{Keyspace, Runs, Share};
 use crate::text::display_name::sweep_fault;
 use crate::text::wording;

@@ -13,10 +13,11 @@ use rand::rngs::ChaCha8Rng;
 use serde::Serialize;
 
 use super::routing::{Model, Read};
-use super::share::round;
 use super::{Keyspace, Runs, Setup, Share};
-use crate::latency::percentiles::Percentiles;
 use crate::sweep::Side;
+use crate::sweep::latency::Latency;
+use crate::sweep::place::Place;
+use crate::sweep::share::round;
 use crate::text::wording;
 
 /// The bounds of the groups, in mean link delays. Each group gets about a seventh of the probes.
@@ -36,12 +37,13 @@ pub(super) struct Cost {
     pub(super) stale: Share,
     /// Empty if the quorums overlap.
     pub(super) freshness: Vec<Group>,
-}
-
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Latency {
-    pub(super) latency_us: Percentiles,
-    pub(super) median_interval_us: Option<[u64; 2]>,
+    /// The reads and the writes in each data centre, if there are several.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) datacentres: BTreeMap<String, [Latency; 2]>,
+    /// When 99.9 % of reads are fresh, by the model with the store's routing.
+    pub(super) predicted_fresh_after_ms: Option<f64>,
+    /// The longest time after which a probe was still stale.
+    pub(super) latest_stale_ms: Option<f64>,
 }
 
 /// The reads that began within some time after the acknowledgement.
@@ -63,9 +65,19 @@ pub(super) struct Probe {
 }
 
 impl Cost {
-    /// Returns the median read plus the median write.
+    /// Returns the median read plus the median write, in the slowest data centre.
     pub(super) fn total_us(&self) -> Option<u64> {
-        Some(self.reads.latency_us.p50? + self.writes.latency_us.p50?)
+        let totals = self
+            .places()
+            .into_iter()
+            .map(|(_, [reads, writes])| Some(reads.latency_us.p50? + writes.latency_us.p50?));
+        totals.collect::<Option<Vec<_>>>()?.into_iter().max()
+    }
+
+    /// Returns the reads and the writes of each data centre, or of the only one.
+    pub(super) fn places(&self) -> Vec<(Option<&str>, [Latency; 2])> {
+        let all = self.datacentres.is_empty().then_some((None, [self.reads, self.writes]));
+        all.into_iter().chain(self.datacentres.iter().map(|it| (Some(&**it.0), *it.1))).collect()
     }
 
     pub(super) fn shares(&self) -> Vec<Share> {
@@ -81,7 +93,16 @@ impl Cost {
 
 pub(super) fn measure(setup: &Setup, keyspaces: &[&Runs<'_>]) -> Vec<Cost> {
     let local = keyspaces.iter().find(|it| it.keyspace.r == 1 && it.keyspace.w == 1);
-    let local_ms = |f| local.map(|it| service_times_ms(it, &f)).unwrap_or_default();
+    let local = local.filter(|_| setup.datacentres.is_empty());
+    let local_ms = |f| {
+        let mut times = local.map(|it| service_times_ms(it, &f)).unwrap_or_default();
+        // A node that is no replica forwards the request, which takes a round trip.
+        times.retain(|ms| setup.probed_nodes.is_none() || *ms < 2.0 * setup.delay_ms);
+        // A few stalls, which may be the client's, would otherwise decide the model's tail.
+        times.sort_by(f64::total_cmp);
+        times.truncate(times.len() - times.len() / 100);
+        times
+    };
     let local_reads_ms = &local_ms(Function::Read);
     let local_writes_ms = &local_ms(Function::Write);
     let model = |keyspace| Model { setup, keyspace, local_reads_ms, local_writes_ms };
@@ -89,27 +110,35 @@ pub(super) fn measure(setup: &Setup, keyspaces: &[&Runs<'_>]) -> Vec<Cost> {
 }
 
 fn cost(runs: &Runs<'_>, model: &Model<'_>) -> Cost {
-    let probes = runs.histories.iter().flat_map(|it| probes(it, &runs.cell.keyspace)).collect_vec();
+    let probes = runs.histories.iter().flat_map(|it| probes(&operations(runs, it))).collect_vec();
     let freshness =
-        if runs.keyspace.overlaps(model.setup.n) { Vec::new() } else { groups(&probes, model) };
+        if model.setup.overlaps(runs.keyspace) { Vec::new() } else { groups(&probes, model) };
     let fresh =
         freshness.first().map_or_else(|| fresh_share(&probes.iter().collect_vec()), |it| it.fresh);
-    let clients = runs.cell.on(Side::NoFault);
-    let [reads, writes] = [0, 1].map(|kind: usize| Latency {
-        latency_us: clients.map(|it| it.operations()[kind].1.latency_us).unwrap_or_default(),
-        median_interval_us: runs.samples.median_interval_us(Side::NoFault, kind),
-    });
-    let stale = Share::independent(fresh.total - fresh.count, fresh.total);
-    Cost { keyspace: runs.keyspace, reads, writes, stale, freshness }
+    let latencies = |datacentre| runs.samples.latencies(Place { side: Side::NoFault, datacentre });
+    let [reads, writes] = latencies(None);
+    let datacentres = runs.cell.datacentres.keys().map(|it| (it.clone(), latencies(Some(it))));
+    let stale_ms = probes.iter().filter(|it| !it.is_fresh).map(|it| it.read.after_ms);
+    let is_predicted = !freshness.is_empty() && model.has_service_times();
+    let predicted_ms = is_predicted.then(|| model.time_until_fresh_ms()).flatten();
+    Cost {
+        keyspace: runs.keyspace,
+        reads,
+        writes,
+        stale: Share::independent(fresh.total - fresh.count, fresh.total),
+        freshness,
+        datacentres: datacentres.collect(),
+        predicted_fresh_after_ms: predicted_ms.map(round),
+        latest_stale_ms: stale_ms.reduce(f64::max).map(round),
+    }
 }
 
 fn groups(probes: &[Probe], model: &Model<'_>) -> Vec<Group> {
-    let scale = SCALE_MIN_MS.max(model.setup.delay_ms + model.setup.tail_ms);
-    let has_service_times = !model.local_reads_ms.is_empty() && !model.local_writes_ms.is_empty();
+    let scale = SCALE_MIN_MS.max(model.setup.mean_delay_ms());
     let groups = BOUNDS.windows(2).map(|bounds| {
         let after_ms = round(bounds[0] * scale)..round(bounds[1] * scale);
         let group = probes.iter().filter(|it| after_ms.contains(&it.read.after_ms)).collect_vec();
-        let simulated = if has_service_times { &group[..] } else { &[] };
+        let simulated = if model.has_service_times() { &group[..] } else { &[] };
         Group {
             mean_ms: round(
                 group.iter().map(|it| it.read.after_ms).sum::<f64>() / group.len().max(1) as f64,
@@ -137,31 +166,30 @@ fn fresh_share(probes: &[&Probe]) -> Share {
     Share::independent(probes.iter().filter(|it| it.is_fresh).count() as u64, probes.len() as u64)
 }
 
-/// Pairs each answered read with the acknowledged write of its key.
-pub(super) fn probes(history: &History, keyspace: &str) -> Vec<Probe> {
-    let writes = successful(history, keyspace, &Function::Write).into_iter();
-    let writes: BTreeMap<_, _> = writes.map(|it| (&it.key, it)).collect();
-    let probes = successful(history, keyspace, &Function::Read).into_iter().filter_map(|read| {
+/// Pairs each answered read among the `operations` of one keyspace with the acknowledged write of its key.
+pub(super) fn probes(operations: &[&Operation]) -> Vec<Probe> {
+    let successful = |f: Function| operations.iter().filter(move |it| it.f == f && it.is_ok());
+    let writes: BTreeMap<_, _> = successful(Function::Write).map(|it| (&it.key, it)).collect();
+    let nodes = operations.iter().map(|it| &it.node).unique().sorted().collect_vec();
+    let number = |it: &Operation| nodes.binary_search(&&it.node).ok().map(|index| index as u8);
+    let probes = successful(Function::Read).filter_map(|read| {
         let write = *writes.get(&read.key)?;
         let after_ms = read.began.checked_sub(write.ended?)? as f64 / 1e6;
         Some(Probe {
-            read: Read { writer: node_number(write)?, reader: node_number(read)?, after_ms },
+            read: Read { writer: number(write)?, reader: number(read)?, after_ms },
             is_fresh: read.reply() == Some(&write.argument),
         })
     });
     probes.collect()
 }
 
-fn node_number(operation: &Operation) -> Option<u8> {
-    operation.node.as_ref()?.strip_prefix('n')?.parse::<u8>().ok()?.checked_sub(1)
-}
-
 fn service_times_ms(runs: &Runs<'_>, f: &Function) -> Vec<f64> {
-    let operations = runs.histories.iter().flat_map(|it| successful(it, &runs.cell.keyspace, f));
-    operations.filter_map(|it| Some((it.ended? - it.began) as f64 / 1e6)).collect()
+    let all = runs.histories.iter().flat_map(|it| operations(runs, it));
+    let successful = all.filter(|it| it.f == *f && it.is_ok());
+    successful.filter_map(|it| Some((it.ended? - it.began) as f64 / 1e6)).collect()
 }
 
-fn successful<'h>(history: &'h History, keyspace: &str, f: &Function) -> Vec<&'h Operation> {
-    let operations = history.operations().iter();
-    operations.filter(|it| it.f == *f && it.is_ok() && wording::workload(it) == keyspace).collect()
+/// Returns the operations on the keyspace of `runs` in one of their histories.
+fn operations<'h>(runs: &Runs<'_>, history: &'h History) -> Vec<&'h Operation> {
+    runs.samples.warm(history).filter(|it| wording::workload(it) == runs.cell.keyspace).collect()
 }

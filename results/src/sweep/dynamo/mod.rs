@@ -10,11 +10,13 @@
 mod advice;
 mod availability;
 mod cart;
+mod convergence;
 mod freshness;
+mod level;
 mod page;
 mod routing;
 mod setup;
-mod share;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -28,12 +30,13 @@ use itertools::Itertools as _;
 use serde::Serialize;
 
 use self::advice::Recommendation;
-use self::availability::{Availability, Convergence};
+use self::availability::Availability;
 use self::cart::Cart;
+use self::convergence::Convergence;
 use self::freshness::Cost;
-pub use self::setup::{Experiment, Keyspace, Setup};
-use self::share::Share;
-use super::{Cell, Promise, Samples, Sweep};
+pub use self::level::Level;
+pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
+use super::{Cell, Promise, Samples, Share, Sweep};
 use crate::report::render::{RenderError, json, load_history};
 use crate::run::directory::{RunDirectory, write_report};
 use crate::text::display_name::sweep_fault;
@@ -51,11 +54,29 @@ pub struct Tradeoffs {
     gaps: Vec<String>,
     /// Whether the machine was too busy to send the freshness probes on time.
     fell_behind: bool,
+    /// Where the machine or the clients may have caused a figure.
+    warnings: Vec<String>,
+    /// The questions that this target or this cluster cannot answer.
+    left_out: Vec<LeftOut>,
     recommendations: Vec<Recommendation>,
     availability: Vec<Availability>,
     costs: Vec<Cost>,
     convergence: Vec<Convergence>,
     carts: Vec<Cart>,
+    /// The keyspaces of registers that lost acknowledged writes.
+    losses: Vec<Loss>,
+}
+
+#[derive(Debug, Serialize)]
+struct LeftOut {
+    question: &'static str,
+    reason: &'static str,
+}
+
+#[derive(Debug, Serialize)]
+struct Loss {
+    keyspace: Keyspace,
+    fault: String,
 }
 
 /// The runs of one keyspace under one fault.
@@ -85,20 +106,28 @@ impl Tradeoffs {
             let histories = cell.runs.iter().map(|run| &histories[run]).collect();
             Some(Runs { keyspace, cell, samples, histories })
         });
-        let runs = runs.collect_vec();
+        let order =
+            |it: &Runs<'_>| setup.keyspaces.iter().position(|own| own.name() == it.cell.keyspace);
+        let runs = runs.sorted_by_cached_key(order).collect_vec();
         let probes =
             runs.iter().filter(|it| it.keyspace.experiment == Experiment::Freshness).collect_vec();
         let faults = runs.iter().filter(|it| it.keyspace.experiment == Experiment::Availability);
-        let clusters = faults.clone().unique_by(|&it| &it.cell.runs);
+        let faults = faults.collect_vec();
+        let losses = faults.iter().filter(|it| is_violated(it.cell, "lost-writes")).map(|it| {
+            Loss { keyspace: it.keyspace, fault: sweep_fault(&it.cell.fault).to_owned() }
+        });
         let mut tradeoffs = Tradeoffs {
             format: FORMAT,
             setup: setup.clone(),
             gaps: gaps(sweep),
             fell_behind: probes.iter().any(|it| it.cell.fell_behind),
+            warnings: sweep.warnings(),
+            left_out: Vec::new(),
             recommendations: Vec::new(),
-            availability: faults.map(Availability::of).collect(),
+            availability: faults.iter().map(|it| Availability::of(it, setup)).collect(),
+            losses: losses.collect(),
             costs: freshness::measure(setup, &probes),
-            convergence: clusters.map(|it| Convergence::of(it, setup.settle)).collect(),
+            convergence: convergence::measure(&faults, setup.settle),
             carts: runs.iter().filter(|it| it.keyspace.is_cart()).map(Cart::of).collect(),
         };
         tradeoffs.conclude();
@@ -133,6 +162,14 @@ impl Tradeoffs {
 
     /// Adds the gaps in the figures, and recommends configurations if there are none.
     fn conclude(&mut self) {
+        let is_bundled = self.setup.target.is_none();
+        // The store notices a fault so soon that the whole of a short one is as good as its later part.
+        if is_bundled && !suffice(self.availability.iter().flat_map(Availability::shares).collect())
+        {
+            self.setup.detection_ms = None;
+            self.availability.iter_mut().for_each(|it| it.detection = None);
+        }
+        self.left_out = self.unanswered_questions();
         let topics = [
             (
                 "availability",
@@ -140,7 +177,7 @@ impl Tradeoffs {
             ),
             ("freshness", suffice(self.costs.iter().flat_map(Cost::shares).collect())),
             ("latency", self.costs.iter().all(|it| it.total_us().is_some())),
-            ("carts", suffice(self.carts.iter().flat_map(Cart::shares).collect())),
+            ("carts", !is_bundled || suffice(self.carts.iter().flat_map(Cart::shares).collect())),
         ];
         let sparse =
             topics.iter().filter(|(_, suffices)| !suffices).map(|(topic, _)| topic).join(", ");
@@ -150,14 +187,59 @@ impl Tradeoffs {
         if self.convergence.iter().any(|it| it.times_ms.len() < it.runs) {
             self.gaps.push("The replicas did not converge in every run.".to_owned());
         }
+        if let Some(it) = self.availability.iter().find(|it| it.has_answers_without_quorum()) {
+            self.gaps.push(format!(
+                "{} was answered where no quorum was reachable (fault: {}). Either the quorums are not \
+                 strict, or R and W do not reach the servers.",
+                it.keyspace.sizes(),
+                it.fault
+            ));
+        }
         if self.gaps.is_empty() {
             self.recommendations = self.advise();
         }
+    }
+
+    fn unanswered_questions(&self) -> Vec<LeftOut> {
+        let is_external = self.setup.target.is_some();
+        let questions = [
+            (
+                self.setup.detection_ms.is_none(),
+                "Before and after failure detection",
+                if is_external {
+                    "the target does not set `quorums.failure-detection`"
+                } else {
+                    "the faults are too short"
+                },
+            ),
+            (
+                self.setup.nodes != self.setup.n && is_external,
+                "Availability by quorum theory",
+                "with more nodes than replicas it depends on the placement",
+            ),
+            (!self.setup.datacentres.is_empty(), "The WARS model", "it covers one data centre"),
+            (
+                is_external && self.convergence.is_empty() && !self.availability.is_empty(),
+                "The time to converge",
+                "the target shows a node's own copy only while that node is isolated, or not at all",
+            ),
+            (
+                is_external,
+                "Shopping carts",
+                "they compare two conflict policies of the bundled store",
+            ),
+        ];
+        let left_out = questions.into_iter().filter(|it| it.0);
+        left_out.map(|(_, question, reason)| LeftOut { question, reason }).collect()
     }
 }
 
 fn suffice(shares: Vec<Share>) -> bool {
     !shares.is_empty() && shares.into_iter().all(Share::has_enough_samples)
+}
+
+fn is_violated(cell: &Cell, checker: &str) -> bool {
+    cell.promises.iter().any(|it| it.name == checker && it.verdict == Verdict::Invalid)
 }
 
 fn is_unknown(cell: &Cell) -> bool {
@@ -178,6 +260,8 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
             "Operations failed even without a fault (lower --rate)"
         } else if is_unknown(cell) {
             "A property is unknown"
+        } else if is_violated(cell, "convergence") {
+            "The replicas still differed after `phases.quiesce`"
         } else {
             continue;
         };

@@ -58,12 +58,6 @@ pub(super) fn html(results: &Tradeoffs, sweep: &Sweep) -> askama::Result<String>
 }
 
 impl Share {
-    /// Returns the CSS variables that colour a tile or size a bar.
-    fn style(self) -> String {
-        let [low, high] = self.interval.map(|it| it * 100.0);
-        format!("--share:{:.1}%;--low:{low:.1}%;--high:{high:.1}%", self.value() * 100.0)
-    }
-
     fn at(self, x: f64, class: &'static str, label: String) -> Estimate {
         Estimate {
             x,
@@ -78,12 +72,13 @@ impl Share {
 
 fn cost_chart(results: &Tradeoffs) -> String {
     let points = results.costs.iter().filter(|it| it.stale.total > 0).filter_map(|cost| {
-        let class = if cost.keyspace.overlaps(results.setup.n) { "overlapping" } else { "partial" };
+        let class = if results.setup.overlaps(cost.keyspace) { "overlapping" } else { "partial" };
         Some(cost.stale.at(cost.total_us()? as f64 / 1e3, class, cost.keyspace.sizes()))
     });
     let points = points.collect_vec();
     // The last point needs room for its label.
-    let x = Axis::linear("median read + median write, ms", points.iter().map(|it| it.x * 1.1));
+    let room = |it: &Estimate| it.x * (1.0 + it.label.len() as f64 / 60.0);
+    let x = Axis::linear("median read + median write, ms", points.iter().map(room));
     let y =
         Axis::linear("stale reads right after a write, %", points.iter().map(|it| it.interval[1]));
     estimates(&x, &y, &[], &points)

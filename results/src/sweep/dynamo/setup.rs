@@ -2,20 +2,41 @@
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use serde::Serialize;
+
+use super::level::{self, Level};
 
 /// The conditions of all experiments.
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Setup {
-    /// Replicas of each key.
+    /// The name of the target. `None`: the bundled store.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+    /// Replicas of each key, in all data centres together.
     pub n: u8,
-    /// Nodes under faults. Freshness is measured on `n` nodes.
+    /// Nodes under faults.
     pub nodes: u8,
+    /// The nodes on which freshness is measured, if these are more than `n`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub probed_nodes: Option<u8>,
+    /// Empty unless there are several.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub datacentres: Vec<Datacentre>,
+    /// The further delay of a packet between data centres.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wan_ms: Option<f64>,
     /// The fixed part of a packet's delay.
     pub delay_ms: f64,
-    /// The mean of the exponential part.
+    /// The mean of the random part.
     pub tail_ms: f64,
+    /// The shape of its Pareto distribution. `None`: it is exponential.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tail_shape: Option<f64>,
+    /// How long the servers take to notice a fault, if that is known and the faults outlast it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detection_ms: Option<u64>,
     /// How long a read of a freshness probe waits before it asks the remaining replicas.
     pub hedge_ms: f64,
     /// How long replicas must agree before a run records that they do.
@@ -24,6 +45,67 @@ pub struct Setup {
     /// The keyspaces of all runs.
     #[serde(skip)]
     pub keyspaces: Vec<Keyspace>,
+}
+
+/// A data centre with its share of the replicas.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Datacentre {
+    /// Its name.
+    pub name: String,
+    /// Its nodes.
+    pub nodes: Vec<String>,
+    /// How many of them hold each key.
+    pub replicas: u8,
+}
+
+impl Setup {
+    /// Returns the number of replicas in each data centre.
+    pub fn replicas(&self) -> Vec<u8> {
+        match &self.datacentres[..] {
+            [] => vec![self.n],
+            several => several.iter().map(|it| it.replicas).collect(),
+        }
+    }
+
+    /// Whether every read quorum of `keyspace` shares a replica with every write quorum, while all nodes are up.
+    pub fn overlaps(&self, keyspace: Keyspace) -> bool {
+        level::overlap(keyspace.levels(), &self.replicas())
+    }
+
+    /// Whether theory guarantees that the reads of `keyspace` see every acknowledged write.
+    pub fn guarantees_fresh_reads(&self, keyspace: Keyspace) -> bool {
+        keyspace.is_strict() && self.overlaps(keyspace)
+    }
+
+    /// Returns the mean one-way delay of the slowest link.
+    pub fn mean_delay_ms(&self) -> f64 {
+        self.delay_ms + self.tail_ms + self.wan_ms.unwrap_or_default()
+    }
+
+    /// Describes the target and its links.
+    pub(super) fn describe(&self) -> String {
+        let Setup { n, delay_ms, tail_ms, .. } = *self;
+        let mut places =
+            self.datacentres.iter().map(|it| format!("{} in {}", it.replicas, it.name));
+        let places = Some(places.join(", ")).filter(|it| !it.is_empty());
+        let places = places.map(|it| format!(" ({it})")).unwrap_or_default();
+        let target = match &self.target {
+            Some(name) => format!("The target is {name} with N={n}{places}."),
+            None => {
+                format!("The bundled store with N={n}{places} and last-write-wins, unless noted.")
+            }
+        };
+        let tail = match self.tail_shape {
+            Some(shape) => format!("a Pareto tail with the shape {shape} and"),
+            None => "an exponential tail with".to_owned(),
+        };
+        let wan = self.wan_ms.map(|ms| format!(", and {ms} ms more between data centres"));
+        format!(
+            "{target} Each packet between nodes takes {delay_ms} ms plus {tail} a mean of {tail_ms} ms{}.",
+            wan.unwrap_or_default()
+        )
+    }
 }
 
 /// The purpose of a keyspace.
@@ -55,19 +137,31 @@ pub struct Keyspace {
     pub is_sloppy: bool,
     /// Operations per second.
     pub rate: u32,
+    /// The levels of reads and writes, unless both are numbers. `r` and `w` are their sizes in the first data centre.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub levels: Option<[Level; 2]>,
+    /// Whether the target may answer with fewer replicas than were asked for.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_best_effort: bool,
 }
 
 impl Keyspace {
     /// Returns a keyspace with these fields.
     pub fn new(experiment: Experiment, [r, w]: [u8; 2], is_sloppy: bool, rate: u32) -> Keyspace {
-        Keyspace { experiment, r, w, is_sloppy, rate }
+        Keyspace { experiment, r, w, is_sloppy, rate, levels: None, is_best_effort: false }
+    }
+
+    /// Returns the levels of reads and writes.
+    pub fn levels(self) -> [Level; 2] {
+        self.levels.unwrap_or([Level::Count(self.r), Level::Count(self.w)])
     }
 
     /// Returns its name in suites and histories.
     pub fn name(self) -> String {
+        let [r, w] = self.levels();
         match self.experiment {
-            Experiment::Freshness => format!("probe-r{}-w{}", self.r, self.w),
-            Experiment::Availability => format!("{}-r{}-w{}", self.quorum(), self.r, self.w),
+            Experiment::Freshness => format!("probe-r{r}-w{w}"),
+            Experiment::Availability => format!("{}-r{r}-w{w}", self.quorum()),
             Experiment::LwwCart | Experiment::SiblingCart => {
                 format!("cart-{}-{}", self.policy(), self.quorum())
             }
@@ -79,9 +173,13 @@ impl Keyspace {
         if self.experiment == Experiment::SiblingCart { "siblings" } else { "lww" }
     }
 
-    /// Returns its `quorum` in a suite.
+    /// Returns its type of quorum: for the bundled store, its `quorum` in a suite.
     pub fn quorum(self) -> &'static str {
-        if self.is_sloppy { "sloppy" } else { "strict" }
+        match (self.is_sloppy, self.is_best_effort) {
+            (true, _) => "sloppy",
+            (false, true) => "best-effort",
+            (false, false) => "strict",
+        }
     }
 
     /// Whether it holds shopping carts.
@@ -89,13 +187,15 @@ impl Keyspace {
         matches!(self.experiment, Experiment::LwwCart | Experiment::SiblingCart)
     }
 
-    /// Whether every read quorum shares one of the `n` replicas with every write quorum.
-    pub(super) fn overlaps(self, n: u8) -> bool {
-        !self.is_sloppy && self.r + self.w > n
+    /// Whether a request fails unless its quorum of the key's own replicas has answered.
+    pub(super) fn is_strict(self) -> bool {
+        !self.is_sloppy && !self.is_best_effort
     }
 
-    pub(super) fn sizes(self) -> String {
-        format!("R={} W={}", self.r, self.w)
+    /// Returns its levels in words: `R=1 W=QUORUM`.
+    pub fn sizes(self) -> String {
+        let [r, w] = self.levels();
+        format!("R={r} W={w}")
     }
 
     pub(super) fn policy_in_words(self) -> &'static str {

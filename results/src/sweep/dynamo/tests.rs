@@ -6,10 +6,12 @@ use serde_json::{Value, json};
 
 use super::availability::Served;
 use super::cart::Counts;
-use super::freshness::{Group, Latency, Probe, probes};
+use super::convergence::agreement;
+use super::freshness::{Group, Probe, probes};
 use super::routing::{Model, Read};
 use super::*;
 use crate::sweep::Side;
+use crate::sweep::latency::Latency;
 use crate::{Percentiles, Style};
 
 /// Returns a history with these completions. An event occurs every millisecond.
@@ -36,12 +38,18 @@ fn percent(count: u64) -> Share {
     Share::independent(count, 100)
 }
 
+fn served(side: Side, [reads, writes]: [u64; 2]) -> Served {
+    let (reads, writes) = (percent(reads), percent(writes));
+    Served { side, datacentre: None, reads, writes, has_quorum: None }
+}
+
 fn cost(r: u8, w: u8) -> Cost {
     let latency = |size: u8| {
         let median = u64::from(size) * 1000;
         Latency {
             latency_us: Percentiles { count: 100, p50: Some(median), ..Percentiles::default() },
             median_interval_us: Some([median - 100, median + 200]),
+            answered: percent(100),
         }
     };
     let group = |start: f64| Group {
@@ -57,6 +65,9 @@ fn cost(r: u8, w: u8) -> Cost {
         writes: latency(w),
         stale: percent(0),
         freshness: if r + w > 3 { Vec::new() } else { vec![group(0.0), group(2.0)] },
+        datacentres: BTreeMap::new(),
+        predicted_fresh_after_ms: (r + w <= 3).then_some(30.0),
+        latest_stale_ms: None,
     }
 }
 
@@ -64,15 +75,12 @@ fn cost(r: u8, w: u8) -> Cost {
 fn lucky(sizes: &[[u8; 2]], is_sloppy: bool) -> Tradeoffs {
     let keyspaces =
         sizes.iter().map(|&it| Keyspace::new(Experiment::Availability, it, is_sloppy, 100));
-    let served = |size: u8| percent(if size == 3 { 40 } else { 100 });
+    let answered = |size: u8| if size == 3 { 40 } else { 100 };
     let availability = keyspaces.clone().map(|keyspace| Availability {
         keyspace,
         fault: "kill".into(),
-        sides: vec![Served {
-            side: Side::Others,
-            reads: served(keyspace.r),
-            writes: served(keyspace.w),
-        }],
+        sides: vec![served(Side::Others, [keyspace.r, keyspace.w].map(answered))],
+        detection: None,
         stale: percent(0),
     });
     let cart = |experiment| Cart {
@@ -117,8 +125,8 @@ fn luck_qualifies_no_configuration() {
 #[test]
 fn advice_for_fresh_reads_says_that_the_majority_is_not_fully_served() {
     let mut tradeoffs = lucky(&[[2, 2]], false);
-    let served = |side, share| Served { side, reads: percent(share), writes: percent(share) };
-    tradeoffs.availability[0].sides = vec![served(Side::Majority, 70), served(Side::Minority, 30)];
+    tradeoffs.availability[0].sides =
+        vec![served(Side::Majority, [70; 2]), served(Side::Minority, [30; 2])];
     tradeoffs.conclude();
     let reason = &tradeoffs.recommendations[1].reason;
     assert!(reason.contains("70% of writes in a partition's majority; 30% of reads"), "{reason}");
@@ -132,6 +140,53 @@ fn one_anomaly_rules_a_configuration_out() {
         tradeoffs.carts[0].lost_with_fault = percent(1);
         assert_eq!(choice(tradeoffs, need), None);
     }
+}
+
+/// Returns complete measurements of another target.
+fn external(sizes: &[[u8; 2]]) -> Tradeoffs {
+    let mut tradeoffs = Tradeoffs { carts: Vec::new(), ..lucky(sizes, false) };
+    tradeoffs.setup.target = Some("db".to_owned());
+    tradeoffs
+}
+
+#[test]
+fn another_target_gets_fresh_reads_only_from_strict_quorums_that_lost_nothing() {
+    let sizes = [[1, 1], [2, 2]];
+    assert_eq!(choice(external(&sizes), "stale").unwrap(), "R=2 W=2");
+    let mut best_effort = external(&sizes);
+    best_effort.costs.iter_mut().for_each(|it| it.keyspace.is_best_effort = true);
+    assert_eq!(choice(best_effort, "stale").unwrap(), "No setting");
+    let mut lossy = external(&sizes);
+    lossy.losses.push(Loss { keyspace: lossy.availability[1].keyspace, fault: "kill".into() });
+    assert!(lossy.text(Style::PLAIN).contains("by earlier ones: R=2 W=2 (kill)"));
+    assert_eq!(choice(lossy, "stale").unwrap(), "No setting");
+}
+
+#[test]
+fn an_answer_without_a_reachable_quorum_is_marked_and_rules_out_all_advice() {
+    for (writes, is_recommended) in [(0, true), (1, false)] {
+        let mut tradeoffs = external(&[[2, 3]]);
+        let served = served(Side::Others, [100, writes]);
+        tradeoffs.availability[0].sides =
+            vec![Served { has_quorum: Some([true, false]), ..served }];
+        tradeoffs.conclude();
+        assert_eq!(!tradeoffs.recommendations.is_empty(), is_recommended);
+        assert_eq!(tradeoffs.text(Style::PLAIN).contains("±5≠"), !is_recommended);
+    }
+}
+
+#[test]
+fn copies_agree_from_the_first_read_of_their_final_value() {
+    let mut reads = vec![
+        json!({ "f": "read-replica", "value": 2, "node": "n1" }),
+        json!({ "f": "read-replica", "value": 1, "node": "n2" }),
+        json!({ "f": "read-replica", "value": 2, "node": "n2", "version": "ordinary read" }),
+    ];
+    assert_eq!(agreement(&history(&json!(reads))), None);
+    reads.extend(
+        ["n2", "n1", "n2"].map(|it| json!({ "f": "read-replica", "value": 2, "node": it })),
+    );
+    assert_eq!(agreement(&history(&json!(reads))), Some(7_000_000));
 }
 
 #[test]
@@ -191,12 +246,15 @@ fn a_probe_counts_from_the_acknowledgement_to_the_start_of_the_read() {
     let history = history(&json!([
         { "f": "write", "value": 1 },
         { "f": "read", "node": "n3" },
-        { "f": "read", "type": "fail" },
+        { "f": "read", "type": "fail", "node": "n2" },
         { "f": "read", "value": 1 },
     ]));
     let probe =
         |reader, after_ms, is_fresh| Probe { read: Read { writer: 0, reader, after_ms }, is_fresh };
-    assert_eq!(probes(&history, "k"), [probe(2, 1.0, false), probe(0, 5.0, true)]);
+    assert_eq!(
+        probes(&history.operations().iter().collect_vec()),
+        [probe(2, 1.0, false), probe(0, 5.0, true)]
+    );
 }
 
 #[test]
@@ -218,5 +276,19 @@ fn the_model_routes_as_the_store_does() {
             (0..4000).filter(|_| model.is_fresh(Read { writer: 0, reader, after_ms }, &mut random));
         let share = fresh.count() as f64 / 4000.0;
         assert!((share - expected).abs() < 0.03, "{why}: {share}");
+    }
+}
+
+#[test]
+fn the_time_until_reads_are_fresh_follows_the_tail() {
+    // Two reads in three go to another node, which the write reaches after the delay and the tail.
+    let exponential = 5.0 + 5.0 * f64::ln(1000.0 / 1.5);
+    let pareto = 5.0 + 5.0 * (f64::sqrt(1000.0 / 1.5) - 1.0);
+    for (tail_shape, expected) in [(None, exponential), (Some(2.0), pareto)] {
+        let setup = &Setup { target: Some("db".to_owned()), tail_shape, ..setup() };
+        let keyspace = Keyspace::new(Experiment::Freshness, [1, 1], false, 0);
+        let model = Model { setup, keyspace, local_reads_ms: &[0.0], local_writes_ms: &[0.0] };
+        let ratio = model.time_until_fresh_ms().unwrap() / expected;
+        assert!((0.8..1.2).contains(&ratio), "{ratio} with {tail_shape:?}");
     }
 }

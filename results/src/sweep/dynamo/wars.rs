@@ -45,6 +45,14 @@ pub(super) fn exponential(mean: f64, random: &mut ChaCha8Rng) -> f64 {
     -mean * (1.0 - random.random::<f64>()).ln()
 }
 
+/// Draws the random part of a link's delay: exponential, or Pareto (type II) with this `shape`.
+pub(super) fn tail(mean: f64, shape: Option<f64>, random: &mut ChaCha8Rng) -> f64 {
+    match shape {
+        Some(shape) => mean * (shape - 1.0) * exponential(shape.recip(), random).exp_m1(),
+        None => exponential(mean, random),
+    }
+}
+
 type Delay<'a> = &'a dyn Fn(&mut ChaCha8Rng) -> f64;
 
 /// The paper's routing: coordinators hold no replica and ask all `n`, and delays are independent.

@@ -30,13 +30,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
 pub(super) use self::message::Reply;
 use self::process::Process;
 use self::shared::{Mode, Program, SharedConnection, SharedProcess};
 use super::Login;
 use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::driver::ClientOptions;
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
 use crate::promise::Datatype;
@@ -73,6 +74,8 @@ pub(super) struct CommandConnector {
     program: Arc<Program>,
     datatype: Datatype,
     login: Login,
+    /// The fields `r` and `w` of each request, if the workload sets them.
+    quorums: Map<String, Json>,
     /// Whether each connection has a process group of its own, even if the program can multiplex.
     is_exclusive: bool,
 }
@@ -82,6 +85,7 @@ pub(super) struct CommandClient {
     channel: Channel,
     timeout: Duration,
     datatype: Datatype,
+    quorums: Map<String, Json>,
     is_usable: bool,
     has_sent: bool,
     /// Whether the node refused the first request with `reconnect`, so that reconnecting to it is futile.
@@ -130,7 +134,14 @@ impl Connector for CommandConnector {
 
 impl CommandConnector {
     pub(super) fn new(words: &[String], datatype: Datatype, login: Login) -> CommandConnector {
-        CommandConnector { program: Program::of(words), datatype, login, is_exclusive: false }
+        let program = Program::of(words);
+        CommandConnector { program, datatype, login, quorums: Map::new(), is_exclusive: false }
+    }
+
+    pub(super) fn with_quorums(self, options: ClientOptions) -> CommandConnector {
+        let levels = [("r", options.r), ("w", options.w)].into_iter();
+        let quorums = levels.filter_map(|(name, level)| Some((name.to_owned(), json!(level?))));
+        CommandConnector { quorums: quorums.collect(), ..self }
     }
 
     /// Returns a connector whose clients are killed when they are dropped. Nothing else closes the
@@ -156,6 +167,7 @@ impl CommandConnector {
             channel,
             timeout,
             datatype,
+            quorums: self.quorums.clone(),
             is_usable: true,
             has_sent: false,
             is_elsewhere: false,
@@ -260,7 +272,8 @@ impl CommandClient {
         let Invocation { f, key, value } = invocation;
         let is_custom = self.datatype == Datatype::Custom && *f != Function::ReadReplica;
         let name = if is_custom { f.name().to_owned() } else { f.name().replace('-', "_") };
-        let mut message = json!({"key": key});
+        let mut message = Json::Object(self.quorums.clone());
+        message["key"] = json!(key);
         let cas = invocation.cas().filter(|_| !is_custom);
         if let Some([from, to]) = cas {
             (message["from"], message["to"]) = (from.into(), to.into());

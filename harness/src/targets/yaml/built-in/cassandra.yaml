@@ -4,6 +4,11 @@ version: [sh, "{{home}}/java.sh", org.apache.cassandra.tools.GetVersion]
 port: 9042
 other-ports: [7000, 7199]
 replicas: 3
+quorums:
+  per-request: true
+  levels: [ONE, QUORUM, ALL, LOCAL_ONE, LOCAL_QUORUM, EACH_QUORUM, 1, 2, 3]
+  strict: true
+  failure-detection: 16s
 # At the level ONE, an isolated node answers from its own copy, or says that no replica is alive.
 isolated-reads: read-replica
 environment:
@@ -19,7 +24,7 @@ files:
     initial_token: {{ (number - 1) * (18446744073709551615 // members|length) - 9223372036854775807 }}
     auto_bootstrap: false
     partitioner: org.apache.cassandra.dht.Murmur3Partitioner
-    endpoint_snitch: SimpleSnitch
+    endpoint_snitch: {{ 'GossipingPropertyFileSnitch' if datacentre else 'SimpleSnitch' }}
     seed_provider: [{ class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [{ seeds: "{{ members|map(attribute='ip')|join(',') }}" }] }]
     listen_address: {{ip}}
     rpc_address: {{ip}}
@@ -29,8 +34,13 @@ files:
     commitlog_segment_size_in_mb: 4
     # The lowest threshold marks a silent node as down after about 12 s, instead of 18 s.
     phi_convict_threshold: 5
+  rackdc.properties: |
+    dc={{datacentre}}
+    rack=rack1
   schema.cql: |
-    CREATE KEYSPACE IF NOT EXISTS schism WITH replication = { 'class': 'SimpleStrategy', 'replication_factor': {{replicas}} };
+    CREATE KEYSPACE IF NOT EXISTS schism WITH replication = {
+    {%- if datacentre %} 'class': 'NetworkTopologyStrategy'{% for name, count in replicas_by_datacentre|items %}, '{{name}}': {{count}}{% endfor %}
+    {%- else %} 'class': 'SimpleStrategy', 'replication_factor': {{replicas}}{% endif %} };
     CREATE TABLE IF NOT EXISTS schism.data (key text PRIMARY KEY, value bigint, elements set<bigint>);
   logback.xml: |
     <configuration>
@@ -64,8 +74,11 @@ files:
     elif sh "$home/java.sh" org.apache.cassandra.tools.GetVersion | grep -q '^3\.'; then
       add 'commitlog_sync_batch_window_in_ms: 2'
     fi
+    # Idle workers poll every few microseconds, which starves the other nodes of a shared machine.
+    echo 1000000 2>/dev/null >/proc/self/timerslack_ns || true
     exec sh "$home/java.sh" $JVM_OPTS -Dlevel=INFO -Dcassandra-foreground=yes \
       -Dcassandra.config="file://$home/cassandra.yaml" -Dcassandra.storagedir={{data|quote}} \
+      -Dcassandra-rackdc.properties="file://$home/rackdc.properties" \
       -Dcassandra.skip_wait_for_gossip_to_settle=0 -Dcassandra.ring_delay_ms=5000 \
       -Dcassandra.jmx.remote.port=7199 -Dcom.sun.management.jmxremote.rmi.port=7199 \
       -Dcom.sun.management.jmxremote.authenticate=false -Djava.rmi.server.hostname={{ip}} \

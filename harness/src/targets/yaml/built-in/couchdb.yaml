@@ -4,6 +4,8 @@ version: [sh, -c, 'sed "s/.* /CouchDB /" "$(dirname "$(readlink -f "$(command -v
 port: 5984
 other-ports: [9100]
 replicas: 3
+# Not strict: a read returns what the reachable replicas have, however few they are.
+quorums: { per-request: true, failure-detection: 11s, rate: 72 }
 environment:
   HOME: "{{home}}"
 files:

@@ -1,56 +1,89 @@
 //! The built-in table of `schism sweep dynamo`: its options, and the keyspaces that they select.
 //!
-//! All R and W of an experiment are keyspaces of one cluster. They meet the same fault and the same load, and a
-//! sweep needs few cluster starts.
+//! Where R and W belong to a keyspace or a request, all of an experiment share one cluster. They meet the same fault
+//! and the same load, and a sweep needs few cluster starts.
 
+mod cluster;
+mod subject;
 mod suites;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
-use results::sweep::dynamo::{Experiment, Keyspace, Setup};
+use results::sweep::dynamo::{self, Experiment, Keyspace, Setup};
+use store::Level;
 use store::config::Quorum;
 
+use self::cluster::Cluster;
+use self::subject::Control;
+pub(crate) use self::subject::Subject;
 use super::{Fault, Grid};
+use crate::plan::suite::variables::Values;
+use crate::plan::targets::Quorums;
 use crate::plan::words::{duration_or_seconds, named};
 use crate::run::quiesce::SETTLE;
 
 /// The default operations per second of a configuration, and their limit for all configurations together.
 const RATE: u32 = 100;
 const TOTAL_RATE_MAX: u32 = 900;
-/// A round trip must fit into the margin that samples leave at the end of a fault.
-const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
+/// Other servers and their clients need several times the CPU for an operation.
+const RATE_OF_TARGETS: u32 = 16;
+const TOTAL_RATE_OF_TARGETS_MAX: u32 = 144;
 /// The store hedges a read after a hundredth of its timeout.
 const HEDGE_SHARE: u32 = 100;
+/// The store pings a silent peer after 150 ms, and gives it up 500 ms later.
+const DETECTION: Duration = Duration::from_millis(750);
+const LASTING: Duration = Duration::from_millis(3500);
+/// How long a fault of another target goes on by default after its failure detection, and at least.
+const AFTER_DETECTION: Duration = Duration::from_secs(15);
+const AFTER_DETECTION_MIN: Duration = Duration::from_secs(1);
+const LASTING_MAX: Duration = Duration::from_mins(5);
 
 /// The options of the table.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Experiment (lists are separated by commas)")]
 pub(crate) struct DynamoTable {
-    /// Replicas of each key, 2 to 5
-    #[arg(long, default_value = "3", value_parser = value_parser!(u8).range(2..=5))]
-    n: u8,
-    /// Replies that a read waits for [default: 1 to N]
-    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
-    r: Vec<u8>,
-    /// Acknowledgements that a write waits for [default: 1 to N]
-    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
-    w: Vec<u8>,
-    /// Quorum type: strict, sloppy [default: both, if there are more nodes than N]
+    /// Replicas of each key, 2 to 5 [default: the suite's, else 3]
+    #[arg(long, value_parser = value_parser!(u8).range(2..=5))]
+    n: Option<u8>,
+    /// Replies that a read waits for: numbers, or levels such as QUORUM [default: 1 to N, or the target's usual levels]
+    #[arg(long, value_delimiter = ',')]
+    r: Vec<Level>,
+    /// Acknowledgements that a write waits for [default: as for --r]
+    #[arg(long, value_delimiter = ',')]
+    w: Vec<Level>,
+    /// Quorum type of the bundled store: strict, sloppy [default: both, if there are more nodes than N]
     #[arg(long, value_delimiter = ',', value_parser = named::<Quorum>)]
     quorum: Vec<Quorum>,
-    /// Nodes under faults, an odd number [default: 5; 7 for N=5]
+    /// Nodes under faults, an odd number [default: the suite's; 5 for the bundled store, or 7 for N=5; else N]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(3..=15))]
     nodes: Option<u8>,
-    /// Least one-way delay between nodes
-    #[arg(long, value_name = "DURATION", default_value = "5ms", value_parser = duration_or_seconds)]
-    delay: Duration,
-    /// Mean of a further, exponentially distributed delay
-    #[arg(long, value_name = "DURATION", default_value = "5ms", value_parser = duration_or_seconds)]
-    tail: Duration,
-    /// Faults: partition, kill; carts get the first one
+    /// Replicas in each data centre, such as 3,2; each gets a node
+    #[arg(
+        long,
+        value_name = "COUNTS",
+        value_delimiter = ',',
+        conflicts_with_all = ["n", "nodes"],
+        value_parser = value_parser!(u8).range(1..=5)
+    )]
+    datacentres: Vec<u8>,
+    /// Further one-way delay between data centres [default: the suite's, else 30ms]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    wan: Option<Duration>,
+    /// Least one-way delay between nodes [default: the suite's, else 5ms]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    delay: Option<Duration>,
+    /// Mean of a further, exponentially distributed delay [default: the suite's, else 5ms]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    tail: Option<Duration>,
+    /// Make the tail heavy: Pareto-distributed with this shape, such as 1.5
+    #[arg(long, value_name = "SHAPE")]
+    tail_shape: Option<f64>,
+    /// Faults: partition, kill; carts get the first one. With data centres, they cut the link and kill each site
     #[arg(
         long,
         value_name = "KIND",
@@ -60,165 +93,220 @@ pub(crate) struct DynamoTable {
         hide_possible_values = true
     )]
     fault: Vec<Fault>,
-    /// How long each fault lasts; freshness is measured eight times as long
-    #[arg(long, value_name = "DURATION", default_value = "3.5s", value_parser = duration_or_seconds)]
-    lasting: Duration,
-    /// Operations per second of each configuration under faults; the other rates follow it [default: 100; less above N=3]
+    /// How long each fault lasts; the time for freshness follows it [default: 3.5s; for other targets, at least 15s beyond their failure detection]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    lasting: Option<Duration>,
+    /// Operations per second of each configuration under faults; the other rates follow it [default: 100, for other targets 16; less above nine configurations]
     #[arg(long, value_parser = value_parser!(u32).range(2..=1000))]
     rate: Option<u32>,
 }
 
+/// The options, resolved for one subject.
+struct Experiments<'a> {
+    options: &'a DynamoTable,
+    subject: &'a Subject,
+    cluster: Cluster,
+    control: Control,
+    quorums: Quorums,
+}
+
 impl DynamoTable {
-    /// Returns what is measured, and the cells to run.
-    pub(crate) fn compose(&self) -> Result<(Setup, Grid)> {
-        self.validate()?;
-        let mut setup = Setup::default();
-        setup.n = self.n;
-        setup.nodes = self.nodes();
-        setup.delay_ms = milliseconds(self.delay);
-        setup.tail_ms = milliseconds(self.tail);
-        setup.hedge_ms = milliseconds(self.timeout(Fault::Calm) / HEDGE_SHARE);
-        setup.settle = SETTLE;
-        setup.keyspaces = self.keyspaces();
-        let grid = self.grid(&setup.keyspaces)?;
+    /// Returns what is measured on `subject`, and the cells to run.
+    pub(crate) fn compose(&self, subject: &Subject) -> Result<(Setup, Grid)> {
+        let (control, quorums) = subject.control(&subject.parse(&Values::new())?)?;
+        let cluster = self.cluster(subject, Values::new())?;
+        let experiments = Experiments { options: self, subject, cluster, control, quorums };
+        experiments.validate()?;
+        let setup = experiments.setup();
+        let grid = experiments.grid(&setup)?;
         Ok((setup, grid))
+    }
+}
+
+impl Experiments<'_> {
+    fn is_bundled(&self) -> bool {
+        self.control == Control::Keyspace
     }
 
     fn validate(&self) -> Result<()> {
-        let n = self.n;
-        for (name, sizes) in [("--r", &self.r), ("--w", &self.w)] {
-            ensure!(sizes.iter().all(|it| *it <= n), "{name} is at most N, which is {n}");
+        let DynamoTable { r, w, fault, quorum, .. } = self.options;
+        let n = self.cluster.n();
+        for (name, levels) in [("--r", r), ("--w", w)] {
+            for level in self.selected(levels) {
+                ensure!(level.of(n.into()).is_some(), "{name} is at most N, which is {n}");
+                if let Some(why) =
+                    self.quorums.refuse(level, n.into()).filter(|_| !self.is_bundled())
+                {
+                    bail!("{name} {why}");
+                }
+            }
         }
         ensure!(
-            self.fault.iter().all(|it| matches!(it, Fault::Cut | Fault::Kill)),
+            fault.iter().all(|it| matches!(it, Fault::Cut | Fault::Kill)),
             "--fault takes partition and kill here; `schism sweep --policy lww` has the others"
         );
-        ensure!(self.nodes() >= n, "--nodes is at least N, which is {n}");
-        ensure!(self.nodes() % 2 == 1, "--nodes must be odd, so that a partition has a majority");
-        ensure!(!self.delay.is_zero(), "--delay must be above zero");
         ensure!(
-            self.mean_delay() <= MEAN_DELAY_MAX,
-            "--delay and --tail add up to at most {MEAN_DELAY_MAX:?}"
+            self.is_bundled() || quorum.is_empty(),
+            "--quorum is an option of the bundled store"
         );
+        let least = self.quorums.failure_detection.unwrap_or_default() + AFTER_DETECTION_MIN;
         ensure!(
-            (Duration::from_secs(1)..=Duration::from_mins(1)).contains(&self.lasting),
-            "--lasting must be from 1s to 1m"
+            (least..=LASTING_MAX).contains(&self.lasting()),
+            "--lasting must outlast the target's failure detection: from {least:?} to {LASTING_MAX:?}"
         );
         Ok(())
     }
 
-    fn nodes(&self) -> u8 {
-        self.nodes.unwrap_or(if self.n < 5 { 5 } else { 7 })
+    fn setup(&self) -> Setup {
+        let spec = &self.cluster.suite.cluster;
+        let lan = spec.lan.unwrap_or_default();
+        let mut setup = Setup::default();
+        let name =
+            if self.subject.is_suite { &self.cluster.suite.suite } else { &self.subject.name };
+        setup.target = (!self.is_bundled()).then(|| name.clone());
+        setup.n = self.cluster.n();
+        setup.nodes = self.cluster.suite.client_nodes().len() as u8;
+        setup.datacentres = self.cluster.datacentres();
+        let keeps_size = self.subject.is_suite || !setup.datacentres.is_empty();
+        setup.probed_nodes = (keeps_size && setup.nodes > setup.n).then_some(setup.nodes);
+        setup.wan_ms = self.cluster.wan_delay().map(milliseconds);
+        setup.delay_ms = milliseconds(lan.delay);
+        setup.tail_ms = milliseconds(lan.tail);
+        setup.tail_shape = lan.tail_shape;
+        setup.detection_ms = self.detection().map(|it| it.as_millis() as u64);
+        let share = if self.is_bundled() { HEDGE_SHARE } else { 1 };
+        setup.hedge_ms = milliseconds(self.timeout(Fault::Calm) / share);
+        setup.settle = SETTLE;
+        setup.keyspaces = self.keyspaces(&setup);
+        setup
     }
 
-    fn mean_delay(&self) -> Duration {
-        self.delay.saturating_add(self.tail)
+    fn detection(&self) -> Option<Duration> {
+        if self.is_bundled() { Some(DETECTION) } else { self.quorums.failure_detection }
     }
 
-    /// Returns the coordinator's timeout. Without a fault it is so long that few reads are hedged.
-    fn timeout(&self, fault: Fault) -> Duration {
-        let delays = if fault == Fault::Calm { 3 * HEDGE_SHARE } else { 30 };
-        self.mean_delay().max(Duration::from_millis(10)) * delays
-    }
-
-    fn keyspaces(&self) -> Vec<Keyspace> {
-        let selected = |sizes: &[u8]| {
-            (1..=self.n).filter(|it| sizes.is_empty() || sizes.contains(it)).collect_vec()
+    /// Returns the operations per second of each configuration.
+    fn rate(&self) -> u32 {
+        let count = self.selected(&self.options.r).len() * self.selected(&self.options.w).len();
+        let [usual, total] = if self.is_bundled() {
+            [RATE, TOTAL_RATE_MAX]
+        } else {
+            [RATE_OF_TARGETS, self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX)]
         };
-        let sizes =
-            iproduct!(selected(&self.r), selected(&self.w)).map(|(r, w)| [r, w]).collect_vec();
-        let rate = self.rate.unwrap_or(RATE.min(TOTAL_RATE_MAX / sizes.len() as u32));
-        let is_partial = |[r, w]: [u8; 2]| r + w <= self.n;
+        self.options.rate.unwrap_or(usual.min(total / count.max(1) as u32).max(2))
+    }
+
+    fn lasting(&self) -> Duration {
+        // A lower rate needs longer for as many samples.
+        let seconds =
+            (AFTER_DETECTION.as_secs() * u64::from(RATE_OF_TARGETS)) / u64::from(self.rate());
+        let after_detection = AFTER_DETECTION.max(Duration::from_secs(seconds));
+        let of_target = self.detection().unwrap_or_default().saturating_add(after_detection);
+        self.options.lasting.unwrap_or(if self.is_bundled() { LASTING } else { of_target })
+    }
+
+    /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
+    fn timeout(&self, fault: Fault) -> Duration {
+        let lan = self.cluster.lan_delay().max(Duration::from_millis(10));
+        let delays = if fault == Fault::Calm { 3 * HEDGE_SHARE } else { 30 };
+        lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
+    }
+
+    /// Returns the levels that were `asked` for, or else the usual ones that the target has.
+    fn selected(&self, asked: &[Level]) -> Vec<Level> {
+        if !asked.is_empty() {
+            return asked.iter().copied().sorted().dedup().collect();
+        }
+        let n = usize::from(self.cluster.n());
+        let has = |level: &Level| self.quorums.refuse(*level, n).is_none();
+        let local = [Level::LocalOne, Level::LocalQuorum, Level::Quorum];
+        let global = [Level::One, Level::Quorum, Level::All];
+        let has_datacentres = self.cluster.replicas.len() > 1;
+        if has_datacentres && (self.is_bundled() || local.iter().all(has)) {
+            local.into()
+        } else if global.iter().all(has) {
+            global.into()
+        } else if !self.quorums.levels.is_empty() {
+            self.quorums.levels.iter().copied().filter(has).sorted().dedup().collect()
+        } else if has_datacentres || n > 5 {
+            [1, n / 2 + 1, n].into_iter().dedup().map(Level::Count).collect()
+        } else {
+            (1..=n).map(Level::Count).collect()
+        }
+    }
+
+    fn keyspaces(&self, setup: &Setup) -> Vec<Keyspace> {
+        let levels = iproduct!(self.selected(&self.options.r), self.selected(&self.options.w));
+        let levels = levels.map(<[Level; 2]>::from).collect_vec();
+        let rate = self.rate();
+        let probe = |levels| self.keyspace(Experiment::Freshness, levels, false, rate);
+        let mut keyspaces = levels.iter().copied().map(probe).collect_vec();
         // The model needs the service times of R=W=1.
-        let local = sizes.iter().copied().any(is_partial).then_some([1, 1]);
-        let probes = local.iter().chain(&sizes).dedup().map(|&it| {
-            // A curve needs more samples than a median.
-            let rate = if is_partial(it) { rate * 2 } else { rate / 2 };
-            Keyspace::new(Experiment::Freshness, it, false, rate)
-        });
-        let mut keyspaces = probes.collect_vec();
-        for is_sloppy in [false, true].into_iter().filter(|&it| self.selects_quorum(it)) {
-            keyspaces.extend(
-                sizes
-                    .iter()
-                    .map(|&it| Keyspace::new(Experiment::Availability, it, is_sloppy, rate)),
-            );
-            let carts = [Experiment::LwwCart, Experiment::SiblingCart];
-            keyspaces.extend(
-                carts.map(|it| Keyspace::new(it, [self.n / 2 + 1; 2], is_sloppy, rate * 3 / 2)),
-            );
+        let has_model =
+            setup.datacentres.is_empty() && keyspaces.iter().any(|it| !setup.overlaps(*it));
+        let one = self.selected(&[]).into_iter().find(|it| it.of(setup.n.into()) == Some(1));
+        if has_model && keyspaces.iter().all(|it| [it.r, it.w] != [1, 1]) {
+            keyspaces.splice(..0, one.map(|it| probe([it; 2])));
+        }
+        let partial = keyspaces.iter().filter(|it| !setup.overlaps(**it)).count() as u32;
+        for keyspace in &mut keyspaces {
+            // A curve needs more samples than a median. With data centres nearly all quorums have a curve.
+            let factor = if setup.datacentres.is_empty() || partial <= 3 { 2 } else { 1 };
+            keyspace.rate = if setup.overlaps(*keyspace) { rate / 2 } else { rate * factor };
+        }
+        for is_sloppy in [false, true].into_iter().filter(|&it| self.selects_quorum(it, setup)) {
+            let keyspace =
+                |experiment, levels, rate| self.keyspace(experiment, levels, is_sloppy, rate);
+            keyspaces.extend(levels.iter().map(|&it| keyspace(Experiment::Availability, it, rate)));
+            if self.is_bundled() {
+                let count = Level::Count(usize::from(setup.n) / 2 + 1);
+                let majority =
+                    [if setup.datacentres.is_empty() { count } else { Level::Quorum }; 2];
+                let carts = [Experiment::LwwCart, Experiment::SiblingCart];
+                keyspaces.extend(carts.map(|it| keyspace(it, majority, rate * 3 / 2)));
+            }
         }
         keyspaces
     }
 
-    fn selects_quorum(&self, is_sloppy: bool) -> bool {
-        if self.quorum.is_empty() {
-            return !is_sloppy || self.nodes() > self.n;
+    fn keyspace(
+        &self,
+        experiment: Experiment,
+        levels: [Level; 2],
+        is_sloppy: bool,
+        rate: u32,
+    ) -> Keyspace {
+        let is_named = levels.iter().any(|it| !matches!(it, Level::Count(_)));
+        let levels = levels.map(reported_level);
+        let sizes = levels.map(|it| it.size(&self.cluster.replicas));
+        let mut keyspace = Keyspace::new(experiment, sizes, is_sloppy, rate);
+        keyspace.levels = is_named.then_some(levels);
+        keyspace.is_best_effort = !self.is_bundled() && !self.quorums.strict;
+        keyspace
+    }
+
+    fn selects_quorum(&self, is_sloppy: bool, setup: &Setup) -> bool {
+        if self.options.quorum.is_empty() {
+            return !is_sloppy || self.is_bundled() && setup.nodes > setup.n;
         }
-        self.quorum.iter().any(|it| (*it == Quorum::Sloppy) == is_sloppy)
+        self.options.quorum.iter().any(|it| (*it == Quorum::Sloppy) == is_sloppy)
+    }
+}
+
+/// *Requires* that a count is at most N.
+fn reported_level(level: Level) -> dynamo::Level {
+    match level {
+        Level::Count(count) => dynamo::Level::Count(count as u8),
+        Level::One => dynamo::Level::One,
+        Level::Quorum => dynamo::Level::Quorum,
+        Level::All => dynamo::Level::All,
+        Level::LocalOne => dynamo::Level::LocalOne,
+        Level::LocalQuorum => dynamo::Level::LocalQuorum,
+        Level::LocalAll => dynamo::Level::LocalAll,
+        Level::EachQuorum => dynamo::Level::EachQuorum,
     }
 }
 
 fn milliseconds(duration: Duration) -> f64 {
     duration.as_nanos() as f64 / 1e6
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::FromArgMatches as _;
-    use results::sweep::Expected;
-
-    use super::*;
-
-    fn compose(options: &str) -> Result<(Setup, Grid)> {
-        let command = DynamoTable::augment_args(clap::Command::new("dynamo").no_binary_name(true));
-        DynamoTable::from_arg_matches(&command.try_get_matches_from(options.split_whitespace())?)?
-            .compose()
-    }
-
-    #[test]
-    fn theory_guarantees_only_overlapping_reads_and_carts_with_siblings() {
-        let (_, grid) = compose("").unwrap();
-        for (keyspace, checker, is_guaranteed) in [
-            ("strict-r2-w2", "stale-reads", true),
-            ("strict-r1-w2", "stale-reads", false),
-            ("sloppy-r3-w3", "stale-reads", false),
-            ("cart-siblings-sloppy", "lost-writes", true),
-            ("cart-lww-strict", "lost-writes", false),
-        ] {
-            let cell =
-                grid.cells.iter().find(|it| it.suite.cluster.keyspaces.contains_key(keyspace));
-            let expected = cell.unwrap().expected(keyspace, checker);
-            assert_eq!(expected == Some(Expected::Holds), is_guaranteed, "{keyspace}");
-        }
-    }
-
-    #[test]
-    fn a_partial_quorum_brings_the_probes_that_the_model_needs() {
-        let (setup, _) = compose("--r 2,2 --w 1 --nodes 3").unwrap();
-        let names = setup.keyspaces.iter().map(|it| it.name()).join(" ");
-        assert_eq!(
-            names,
-            "probe-r1-w1 probe-r2-w1 strict-r2-w1 cart-lww-strict cart-siblings-strict"
-        );
-    }
-
-    #[test]
-    fn extreme_options_give_valid_suites_or_name_the_option() {
-        for options in ["--n 2 --rate 2 --delay 1us --tail 0s", "--n 5 --delay 45ms --lasting 1m"] {
-            assert_eq!(compose(options).unwrap().1.cells.len(), 6, "{options}");
-        }
-        for options in [
-            "--r 4",
-            "--nodes 4",
-            "--nodes 3 --n 4",
-            "--delay 0s",
-            "--tail 1s",
-            "--lasting 0",
-            "--fault wipe",
-        ] {
-            let error = compose(options).unwrap_err().to_string();
-            assert!(error.contains(options.split(' ').next().unwrap()), "{error}");
-        }
-    }
 }

@@ -8,14 +8,16 @@ from __future__ import annotations
 import argparse
 import functools
 import logging
+import socket
+import threading
 import time
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 from adapter import LOGIN, Client, Definite, Message, NotReplica, driver, serve
 
 with driver("cassandra-driver"):
-    from cassandra import ConsistencyLevel, Unavailable
+    from cassandra import ConsistencyLevel, OperationTimedOut, Unavailable
     from cassandra.auth import PlainTextAuthProvider
     from cassandra.cluster import (
         EXEC_PROFILE_DEFAULT,
@@ -24,20 +26,43 @@ with driver("cassandra-driver"):
         NoHostAvailable,
     )
     from cassandra.policies import FallthroughRetryPolicy, WhiteListRoundRobinPolicy
-    from cassandra.query import SimpleStatement
+    from cassandra.query import SimpleStatement, tuple_factory
 
-LEVELS = ["ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM"]
+LEVELS = ["ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"]
+NUMBERED_LEVELS = {1: "ONE", 2: "TWO", 3: "THREE"}
 SETUP_TIMEOUT_SECONDS = 60
 
 
-class Cassandra(Client):
-    def __init__(self, reads: str, writes: str, host: str, port: int, timeout: float) -> None:
-        self.reads, self.writes = reads, writes
+class Coordinator:
+    """A session that all connections to one node share, because the driver opens one slowly."""
+
+    current: ClassVar[dict[tuple[str, int], Coordinator]] = {}
+    locks: ClassVar[dict[tuple[str, int], threading.Lock]] = {}
+
+    @classmethod
+    def acquire(cls, host: str, port: int, timeout: float) -> Coordinator:
+        lock = cls.locks.setdefault((host, port), threading.Lock())
+        # Connections that wait behind a slow attempt must still end within their timeout.
+        if not lock.acquire(timeout=timeout):
+            raise TimeoutError("another attempt to connect has not ended")
+        try:
+            coordinator = cls.current.get((host, port))
+            if not coordinator or not coordinator.add_user():
+                coordinator = cls.current[host, port] = cls(host, port, timeout)
+            return coordinator
+        finally:
+            lock.release()
+
+    def __init__(self, host: str, port: int, timeout: float) -> None:
         self.is_open = True
+        self.users = 1
+        self.lock = threading.Lock()
+        self.last_reply = time.monotonic()
         profile = ExecutionProfile(
             load_balancing_policy=WhiteListRoundRobinPolicy([host]),
             retry_policy=FallthroughRetryPolicy(),
-            request_timeout=timeout,
+            # The default defines a class for each result.
+            row_factory=tuple_factory,
         )
         login = PlainTextAuthProvider(LOGIN.get("user", "cassandra"), LOGIN.get("password", ""))
         self.cluster = Cluster(
@@ -46,6 +71,8 @@ class Cassandra(Client):
             auth_provider=login if LOGIN else None,
             execution_profiles={EXEC_PROFILE_DEFAULT: profile},
             protocol_version=4,
+            # Otherwise a request waits for the reply to the one before it.
+            sockopts=[(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)],
             connect_timeout=timeout,
             control_connection_timeout=timeout,
             schema_metadata_enabled=False,
@@ -54,19 +81,47 @@ class Cassandra(Client):
         try:
             self.session = self.cluster.connect()
         except Exception:
-            self.close()
+            self.release()
             raise
         self.session.use_client_timestamp = False
 
+    def add_user(self) -> bool:
+        with self.lock:
+            self.users += self.is_open
+            return self.is_open
+
+    def release(self) -> None:
+        with self.lock:
+            self.users -= 1
+            if self.users:
+                return
+            self.is_open = False
+        self.cluster.shutdown()
+
+
+class Cassandra(Client):
+    def __init__(self, reads: str, writes: str, host: str, port: int, timeout: float) -> None:
+        self.reads, self.writes, self.timeout = reads, writes, timeout
+        self.coordinator = Coordinator.acquire(host, port, timeout)
+
     def execute(self, level: str, query: str, *arguments: object) -> list[Any]:
         statement = SimpleStatement(query, consistency_level=ConsistencyLevel.name_to_value[level])
+        coordinator = self.coordinator
+        start = time.monotonic()
         try:
-            return list(self.session.execute(statement, arguments or None))
+            rows = list(coordinator.session.execute(statement, arguments or None, self.timeout))
+            coordinator.last_reply = time.monotonic()
+            return rows
         except Unavailable as error:
             # The coordinator counts the live replicas before it sends anything.
             raise Definite(error) from error
+        except OperationTimedOut:
+            # A node that lost its power has not closed the socket.
+            if coordinator.last_reply < start:
+                coordinator.is_open = False
+            raise
         except NoHostAvailable as error:
-            self.is_open = False
+            coordinator.is_open = False
             if not error.errors:
                 raise Definite("no connection") from error
             raise
@@ -79,7 +134,7 @@ class Cassandra(Client):
         return {"value": None}
 
     def read(self, request: Message) -> Message:
-        return self.get(self.reads, request["key"])
+        return self.get(level(request, "r", self.reads), request["key"])
 
     def read_replica(self, request: Message) -> Message:
         """Requires an isolated node. It counts itself as alive, so only a non-owner is unavailable."""
@@ -92,27 +147,34 @@ class Cassandra(Client):
 
     def write(self, request: Message) -> None:
         query = "UPDATE schism.data SET value = %s WHERE key = %s"
-        self.execute(self.writes, query, request["value"], request["key"])
+        self.execute(level(request, "w", self.writes), query, request["value"], request["key"])
 
     def delete(self, request: Message) -> None:
-        self.execute(self.writes, "DELETE FROM schism.data WHERE key = %s", request["key"])
+        query = "DELETE FROM schism.data WHERE key = %s"
+        self.execute(level(request, "w", self.writes), query, request["key"])
 
     def add(self, request: Message) -> None:
         query = "UPDATE schism.data SET elements = elements + %s WHERE key = %s"
         self.execute(self.writes, query, {request["value"]}, request["key"])
 
     def is_connected(self) -> bool:
-        return self.is_open
+        return self.coordinator.is_open
 
     def close(self) -> None:
-        self.cluster.shutdown()
+        self.coordinator.release()
+
+
+def level(request: Message, field: str, default: str) -> str:
+    """Returns the consistency level that a request asks for, by its name or its number."""
+    value = request.get(field, default)
+    return NUMBERED_LEVELS.get(value, str(value))
 
 
 def set_up(host: str, port: str, members: str, *files: str) -> None:
     """Runs the statements in `files`, once the node knows the tokens of all members."""
     client = Cassandra("ONE", "ONE", host, int(port), SETUP_TIMEOUT_SECONDS)
     peers = functools.partial(client.execute, "ONE", "SELECT tokens FROM system.peers")
-    while sum(bool(it.tokens) for it in peers()) < int(members) - 1:
+    while sum(bool(tokens) for (tokens,) in peers()) < int(members) - 1:
         time.sleep(0.5)
     statements = ";".join(Path(it).read_text() for it in files).split(";")
     if client.execute("ONE", "SELECT release_version FROM system.local")[0][0].startswith("3."):

@@ -60,6 +60,10 @@ class CouchDB(Client):
             raise Definite(f"{status} {body}")
         return body
 
+    def use_quorums_of(self, request: Message) -> None:
+        """All requests of a connection come from one workload, so its quorums stay."""
+        self.r, self.w = request.get("r", self.r), request.get("w", self.w)
+
     def winner(self, database: str, key: str) -> Message:
         return self.get(f"{database}/{quote(key, safe='')}?r={self.r}") or {}
 
@@ -101,6 +105,7 @@ class CouchDB(Client):
                 raise HTTPException(f"{status} {body}")
 
     def read(self, request: Message) -> Message:
+        self.use_quorums_of(request)
         return {"value": self.winner(DATABASE, request["key"]).get("value")}
 
     def read_replica(self, request: Message) -> Message:
@@ -108,6 +113,7 @@ class CouchDB(Client):
         return {"value": document.get("value"), "version": document.get("_rev", "")}
 
     def write(self, request: Message) -> None:
+        self.use_quorums_of(request)
         revision = self.winner(DATABASE, request["key"]).get("_rev")
         self.replace(request["key"], [revision] if revision else [], request.get("value"))
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::sweep::Proportion;
+use super::Proportion;
 use crate::text::quantity::percent;
 
 /// A share with fewer samples supports no recommendation.
@@ -18,6 +18,9 @@ pub(super) struct Share {
 }
 
 impl Share {
+    /// The share of something that was not measured.
+    pub(super) const UNKNOWN: Share = Share { count: 0, total: 0, interval: [0.0, 1.0] };
+
     pub(super) fn independent(count: u64, total: u64) -> Share {
         Share::correlated(count, total, total)
     }
@@ -41,6 +44,12 @@ impl Share {
 
     pub(super) fn percent(self) -> String {
         percent(Proportion::new(self.count, self.total).share())
+    }
+
+    /// Returns the CSS variables that colour a tile or size a bar.
+    pub(super) fn style(self) -> String {
+        let [low, high] = self.interval.map(|it| it * 100.0);
+        format!("--share:{:.1}%;--low:{low:.1}%;--high:{high:.1}%", self.value() * 100.0)
     }
 
     /// Formats the distance to the farther bound in points. Empty without samples.

@@ -1,0 +1,26 @@
+//! Checks the quorums that a workload sets for its requests.
+
+use super::{Mistake, Suite, steps};
+
+/// Refuses `r` and `w` of a workload, unless the target's client applies them.
+pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+    for (index, load) in suite.workloads.iter().enumerate() {
+        let workload = load.workload.build();
+        let options = workload.client_options();
+        for (key, level) in [("r", options.r), ("w", options.w)] {
+            let Some(level) = level else { continue };
+            let at = steps!["workloads", index, "workload", workload.name(), key];
+            let target = suite.cluster.database();
+            let quorums = target.deployment().quorums;
+            if !quorums.per_request {
+                let message = "needs a target with `quorums.per-request`";
+                return Err(Mistake::at(at, message)
+                    .help("the bundled store has its quorums in `keyspaces`"));
+            }
+            let replicas = target.replicas(suite, workload.keyspace());
+            let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
+            quorums.refuse(level, replicas).map_or(Ok(()), |why| Err(Mistake::at(at, why)))?;
+        }
+    }
+    Ok(())
+}

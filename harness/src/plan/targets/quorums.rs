@@ -1,0 +1,51 @@
+//! How a Dynamo-style target takes its read and write quorums, and what they guarantee.
+
+use std::time::Duration;
+
+use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use workloads::Level;
+
+use crate::plan::schema::values::DurationText;
+
+/// The read and write quorums of a target.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct Quorums {
+    /// Whether the client takes R and W from the fields `r` and `w` of each request.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub per_request: bool,
+    /// The values that R and W can have: numbers, and names such as `QUORUM`. Default: the numbers from 1 to N.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub levels: Vec<Level>,
+    /// Whether a request fails unless R or W of the key's own replicas have answered. Only then do overlapping
+    /// quorums guarantee fresh reads.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
+    /// The longest time that a node takes to mark an unreachable peer as down.
+    #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DurationText")]
+    pub failure_detection: Option<Duration>,
+    /// The operations per second that a sweep sends for all settings together, unless it has `--rate`. Default: 144.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rate: Option<u32>,
+}
+
+impl Quorums {
+    /// Returns why `level` cannot be used for keys with this many `replicas`.
+    pub(crate) fn refuse(&self, level: Level, replicas: usize) -> Option<String> {
+        let is_known = match &self.levels[..] {
+            [] => matches!(level, Level::Count(_)),
+            levels => levels.contains(&level),
+        };
+        if !is_known {
+            let levels: Vec<_> = self.levels.iter().map(Level::to_string).collect();
+            let levels = Some(levels.join(", ")).filter(|it| !it.is_empty());
+            let levels = levels.unwrap_or_else(|| "numbers".to_owned());
+            return Some(format!("cannot be {level}: the target's `quorums.levels` are {levels}"));
+        }
+        level.of(replicas).is_none().then(|| format!("is from 1 to N, which is {replicas}"))
+    }
+}

@@ -1,0 +1,175 @@
+//! The cluster of the built-in table: the subject's own, with the size, data centres and links of the options.
+
+use std::time::Duration;
+
+use anyhow::{Result, bail, ensure};
+use itertools::Itertools as _;
+use results::sweep::dynamo::Datacentre;
+
+use super::{DynamoTable, Subject};
+use crate::plan::impairment::Impairment;
+use crate::plan::suite::variables::Values;
+use crate::plan::suite::{Suite, spread_replicas};
+use crate::plan::targets::{Capability, Description, TargetSpec};
+use crate::targets::registry;
+
+const REPLICAS: u8 = 3;
+const REPLICAS_MAX: usize = 15;
+const DELAY: Duration = Duration::from_millis(5);
+const WAN_DELAY: Duration = Duration::from_millis(30);
+/// A round trip must fit into the margin that samples leave at the end of a fault.
+const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
+const WAN_DELAY_MAX: Duration = Duration::from_millis(100);
+const DATACENTRE_NAMES: [&str; 4] = ["east", "west", "north", "south"];
+
+/// A suite whose workloads and faults are still to be replaced.
+#[derive(Debug)]
+pub(super) struct Cluster {
+    pub(super) suite: Suite,
+    /// The replicas of each key in each data centre.
+    pub(super) replicas: Vec<u8>,
+}
+
+impl DynamoTable {
+    /// Returns the cluster under faults, with `values` for the variables of `subject`.
+    pub(super) fn cluster(&self, subject: &Subject, mut values: Values) -> Result<Cluster> {
+        let total: u8 = self.datacentres.iter().sum();
+        let asked = self.n.or((total > 0).then_some(total));
+        let own = subject.variables()?.remove("n");
+        values.extend(asked.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
+        let mut suite = subject.parse(&values)?;
+        let is_bundled = suite.cluster.supports(Capability::Keyspaces);
+        let own = own.and_then(|it| it.parse().ok());
+        let n = asked.or(own).or((!subject.is_suite).then_some(REPLICAS));
+        self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
+        self.impair_links(&mut suite)?;
+        let datacentres = suite.cluster.datacentres.clone();
+        let nodes = suite.client_nodes().len();
+        let replicas = if is_bundled {
+            let own = suite.cluster.keyspaces.values().next().map(|it| it.n);
+            let n = n.map(usize::from).or(own).unwrap_or(REPLICAS.into());
+            let each = datacentres.values().map(|it| it.len().min(n)).collect_vec();
+            if each.len() > 1 { each } else { vec![n] }
+        } else {
+            let n = set_replicas(&mut suite, n.map(usize::from))?;
+            let each = spread_replicas(&datacentres, n).into_values().collect_vec();
+            if each.len() > 1 { each } else { vec![n] }
+        };
+        let n: usize = replicas.iter().sum();
+        ensure!(nodes >= n, "--nodes is at least N, which is {n}");
+        ensure!((2..=REPLICAS_MAX).contains(&n), "N must be from 2 to {REPLICAS_MAX}, not {n}");
+        ensure!(!replicas.contains(&0), "every data centre needs a replica, but N is {n}");
+        ensure!(
+            replicas.len() > 1 || nodes % 2 == 1,
+            "--nodes must be odd, so that a partition has a majority"
+        );
+        Ok(Cluster { suite, replicas: replicas.into_iter().map(|it| it as u8).collect() })
+    }
+
+    fn place_nodes(&self, suite: &mut Suite, subject: &Subject, n: u8) -> Result<()> {
+        if !self.datacentres.is_empty() {
+            ensure!(
+                (2..=DATACENTRE_NAMES.len()).contains(&self.datacentres.len()),
+                "--datacentres takes the replicas of two to four data centres, such as 3,2"
+            );
+            let mut nodes = (1..).map(|number| format!("n{number}"));
+            let each = DATACENTRE_NAMES.iter().zip(&self.datacentres).map(|(name, count)| {
+                ((*name).to_owned(), nodes.by_ref().take((*count).into()).collect())
+            });
+            suite.cluster.datacentres = each.collect();
+            suite.cluster.nodes = n.into();
+        } else if let Some(nodes) = self.nodes {
+            suite.cluster.nodes = nodes.into();
+        } else if !subject.is_suite {
+            // Other servers start slowly, and with N nodes theory gives exact shares.
+            let is_bundled = suite.cluster.supports(Capability::Keyspaces);
+            suite.cluster.nodes = usize::from(if !is_bundled {
+                n | 1
+            } else if n < 5 {
+                5
+            } else {
+                7
+            });
+        }
+        Ok(())
+    }
+
+    fn impair_links(&self, suite: &mut Suite) -> Result<()> {
+        let cluster = &mut suite.cluster;
+        let usual = Impairment { delay: DELAY, tail: DELAY, ..Impairment::default() };
+        let lan = cluster.lan.get_or_insert(usual);
+        lan.delay = self.delay.unwrap_or(lan.delay);
+        lan.tail = self.tail.unwrap_or(lan.tail);
+        lan.tail_shape = self.tail_shape.or(lan.tail_shape);
+        ensure!(!lan.delay.is_zero(), "--delay must be above zero");
+        ensure!(
+            lan.delay.saturating_add(lan.tail) <= MEAN_DELAY_MAX,
+            "--delay and --tail add up to at most {MEAN_DELAY_MAX:?}"
+        );
+        if let Err(error) = lan.validate() {
+            bail!("--{} {}", error.part, error.why);
+        }
+        if cluster.datacentres.len() < 2 {
+            ensure!(self.wan.is_none(), "--wan needs --datacentres, or a suite that has several");
+            return Ok(());
+        }
+        let wan =
+            cluster.wan.get_or_insert(Impairment { delay: WAN_DELAY, ..Impairment::default() });
+        wan.delay = self.wan.unwrap_or(wan.delay);
+        ensure!(
+            wan.delay.saturating_add(wan.tail) <= WAN_DELAY_MAX,
+            "--wan is at most {WAN_DELAY_MAX:?}"
+        );
+        Ok(())
+    }
+}
+
+/// Gives each key of another target `asked` replicas, and returns how many it has.
+fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
+    let own = suite.cluster.own_target();
+    let base = own.like.as_deref().and_then(registry::built_in).map(|it| it.description());
+    let templates = serde_json::to_string(&own.over(base.unwrap_or_default()))?;
+    let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
+    if asked.is_some() && reference.is_match(&templates) {
+        let target = Description { replicas: asked, ..own };
+        suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
+    }
+    let replicas = suite.cluster.database().replicas(suite, "");
+    match asked {
+        Some(asked) if asked > suite.cluster.nodes => Ok(asked),
+        Some(asked) if asked != replicas => bail!(
+            "N is to be {asked}, but the target holds each key on {replicas} nodes. Pass `{{{{replicas}}}}` \
+             to the servers, or use the variable `n` for them and as the target's `replicas`"
+        ),
+        _ => Ok(replicas),
+    }
+}
+
+impl Cluster {
+    pub(super) fn n(&self) -> u8 {
+        self.replicas.iter().sum()
+    }
+
+    /// Returns the mean delay within a data centre.
+    pub(super) fn lan_delay(&self) -> Duration {
+        self.suite.cluster.lan.map(|it| it.delay + it.tail).unwrap_or_default()
+    }
+
+    /// Returns the further mean delay between data centres.
+    pub(super) fn wan_delay(&self) -> Option<Duration> {
+        self.suite.cluster.wan.map(|it| it.delay + it.tail)
+    }
+
+    /// Returns the data centres, if there are several.
+    pub(super) fn datacentres(&self) -> Vec<Datacentre> {
+        let all = self.suite.cluster.datacentres.iter().zip(&self.replicas);
+        let several = all.filter(|_| self.replicas.len() > 1).map(|((name, nodes), replicas)| {
+            let mut datacentre = Datacentre::default();
+            datacentre.name.clone_from(name);
+            datacentre.nodes.clone_from(nodes);
+            datacentre.replicas = *replicas;
+            datacentre
+        });
+        several.collect()
+    }
+}
