@@ -12,6 +12,7 @@ use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Suite, spread_replicas};
 use crate::plan::targets::{Capability, Description, TargetSpec};
 use crate::targets::registry;
+use crate::targets::yaml::BuiltIn;
 
 const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
@@ -127,7 +128,7 @@ impl DynamoTable {
 /// Gives each key of another target `asked` replicas, and returns how many it has.
 fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
     let own = suite.cluster.own_target();
-    let base = own.like.as_deref().and_then(registry::built_in).map(|it| it.description());
+    let base = own.like.as_deref().and_then(registry::built_in).map(BuiltIn::description);
     let templates = serde_json::to_string(&own.over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
     if asked.is_some() && reference.is_match(&templates) {

@@ -13,7 +13,7 @@ use workloads::WorkloadSpec;
 
 use super::{Control, Experiments};
 use crate::plan::suite::variables::Values;
-use crate::plan::suite::{Load, Suite, validate};
+use crate::plan::suite::{Load, Suite, Timeouts, validate};
 use crate::targets::Capability;
 use crate::trials::sweep::faults::Column;
 use crate::trials::sweep::grid::heading;
@@ -199,7 +199,7 @@ impl Experiments<'_> {
         suite.cluster.keyspaces = serde_json::from_value(settings.collect())?;
         suite.cluster.timeout = self.timeout(fault);
         if !self.subject.is_suite {
-            suite.timeouts = Default::default();
+            suite.timeouts = Timeouts::default();
         }
         // A new node serves only after one request timeout, and after round trips for each keyspace.
         suite.timeouts.startup.get_or_insert(Duration::from_mins(2));
