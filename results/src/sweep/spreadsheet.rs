@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools as _;
+
 use super::{Cell, Expected, Sweep};
 
 const IN_MEMORY: &str = "writing lines of equal length to memory cannot fail";
@@ -15,11 +17,15 @@ pub(super) fn csv(sweep: &Sweep) -> Vec<u8> {
     let of_promises = promises.iter().flat_map(|&it| [it.to_owned(), format!("{it}_expected")]);
     let mut writer = csv::Writer::from_writer(Vec::new());
     let has_datacentres = sweep.cells.iter().any(|it| !it.datacentres.is_empty());
-    let last = has_datacentres.then(|| "datacentre".to_owned());
+    let has_unexercised = sweep.cells.iter().flat_map(|it| &it.promises).any(|it| it.not_exercised);
+    let optional_columns = [(has_unexercised, "not_exercised"), (has_datacentres, "datacentre")];
+    let last = optional_columns.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
     let header = COLUMNS.split(' ').map(str::to_owned).chain(of_promises).chain(last);
     writer.write_record(header).expect(IN_MEMORY);
     for cell in &sweep.cells {
-        let common = of_cell(cell, &promises);
+        let mut common = of_cell(cell, &promises);
+        let mut unexercised = cell.promises.iter().filter(|it| it.not_exercised).map(|it| &it.name);
+        common.extend(has_unexercised.then(|| text(&unexercised.join(" "))));
         for (place, clients) in cell.places() {
             for (operation, service) in clients.operations() {
                 let side = clients.side.name();

@@ -76,11 +76,11 @@ impl Sweep {
             .filter(|(_, all)| all.iter().all(|it| it.withstood()))
             .partition(|(_, all)| all.iter().all(|it| it.is_guaranteed()));
         let groups = [
-            ("Every property is guaranteed, and held under every fault", guaranteed),
-            ("No property was violated in these runs, but not all are guaranteed", others),
+            ("every property is guaranteed, and held under every fault", guaranteed),
+            ("no property was violated in these runs, but not all are guaranteed", others),
         ];
         let mut sentences = groups.iter().filter(|it| !it.1.is_empty()).map(|(title, rows)| {
-            format!("{title}: {}.", rows.iter().map(|(name, _)| name).join("; "))
+            format!("With {}, {title}.", rows.iter().map(|(name, _)| name).join(" or "))
         });
         Some(sentences.join(" ")).filter(|it| !it.is_empty()).unwrap_or_else(|| {
             "No configuration is known to satisfy every property under every fault.".to_owned()

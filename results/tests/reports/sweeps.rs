@@ -105,8 +105,8 @@ fn a_property_is_exercised_only_by_an_operation_that_could_violate_it() {
 #[test]
 fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
     for (expected, not_exercised, headline, outcome) in [
-        (Some(Expected::Holds), false, "Every property is guaranteed", "✓ held"),
-        (None, false, "but not all are guaranteed: row", "~ not violated in these runs"),
+        (Some(Expected::Holds), false, "With row, every property is guaranteed", "✓ held"),
+        (None, false, "With row, no property was violated", "~ not violated in these runs"),
         (Some(Expected::Holds), true, "No configuration is known", "○ not exercised"),
     ] {
         let mut sweep = sweep("row", "cut");
@@ -121,6 +121,8 @@ fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
         let scratch = tempfile::tempdir().unwrap();
         sweep.write(scratch.path()).unwrap();
         let page = std::fs::read_to_string(scratch.path().join("report.html")).unwrap();
+        let csv = std::fs::read_to_string(scratch.path().join("sweep.csv")).unwrap();
+        assert_eq!(csv.trim_end().ends_with(",stale-reads"), not_exercised, "{csv}");
         assert!(page.contains(headline) && page.contains(&format!("{outcome}</td>")), "{page}");
     }
 }

@@ -80,7 +80,7 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
             for name in template.variables.keys() {
                 unused.remove(*name);
             }
-            let bound = template.bind().map_err(|error| format!("a template failed: {error}"));
+            let bound = template.bind(&values);
             failure = bound.as_ref().err().map(|it| Mistake::at(steps![section], it));
             return bound.ok().as_deref().map(to_scalar);
         }
@@ -92,7 +92,7 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
     let mistake = Mistake::at(steps!["variables", name], "the suite does not use this variable").help(format!(
-        "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite` and `about` do not count"
+        "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite`, `about` and templates with a syntax error do not count"
     ));
     Err(SuiteError::meaning(file, text, mistake))
 }
@@ -116,9 +116,18 @@ impl<'a> Template<'a> {
     }
 
     /// Returns a text that no longer depends on the variables. The target reports any other mistake than a limit.
-    fn bind(&self) -> Result<String, minijinja::Error> {
+    fn bind(&self, values: &Values) -> Result<String, String> {
+        if let Some(name) = self.variables.keys().find(|it| is_ambiguous(&values[**it])) {
+            return Err(format!(
+                "an expression would take {} as text. Spell it as in 0.5, 7 or true, or write \
+                 \"{{{{{name}}}}}\" with the quotes for its text",
+                values[*name]
+            ));
+        }
         let rendered = match render(&self.compiled, &self.variables) {
-            Err(error) if is_beyond_limits(&error) => return Err(error),
+            Err(error) if is_beyond_limits(&error) => {
+                return Err(format!("a template failed: {error}"));
+            }
             result => result.ok(),
         };
         let is_final = |it: &String| !self.needs_node && !MARKUP.iter().any(|m| it.contains(m));
@@ -127,6 +136,12 @@ impl<'a> Template<'a> {
             self.variables.iter().map(set).join("") + self.compiled.source()
         }))
     }
+}
+
+/// Whether `text` looks like a number or a Boolean, but has a spelling that stays text, such as `0.50` or `False`.
+fn is_ambiguous(text: &str) -> bool {
+    let is_number = text.parse::<f64>().is_ok() && text.contains(|it: char| it.is_ascii_digit());
+    typed(text).is_string() && (is_number || text.to_lowercase().parse::<bool>().is_ok())
 }
 
 /// Returns `text` as a number or a Boolean if it is spelled like one. `1.10` and `007` stay text.
@@ -270,6 +285,17 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
     }
 
     #[test]
+    fn a_value_that_only_looks_like_a_number_or_a_boolean_is_refused_in_an_expression() {
+        for value in ["0.50", "007", "1e3", "False"] {
+            let values = [("mode".to_owned(), value.to_owned())].into();
+            let parse = |it| Suite::parse_with("s.yaml", &SUITE.replace("{{ mode }}", it), &values);
+            let error = parse("{% if mode > 0.9 %}a{% endif %}").unwrap_err().to_string();
+            assert!(error.contains("as text"), "{error}");
+            parse(r#"{% if "{{mode}}" == "007" %}a{% endif %}"#).unwrap();
+        }
+    }
+
+    #[test]
     fn an_expression_works_outside_of_templates_and_counts_as_a_use() {
         let text = SUITE.replace("{{size}}", "{{ size * 2 - 1 }}");
         let suite = Suite::parse("s.yaml", &text).unwrap();
@@ -282,7 +308,7 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
         for (template, reason) in [
             (format!("{{{{ size * 2 }}}}{loops}"), "fuel"),
             (loops.to_owned(), "fuel"),
-            ("{{ mode * 1000000 }}".repeat(5), "16 MiB"),
+            ("{{ 'x' * size * 2000000 }}".repeat(5), "16 MiB"),
         ] {
             let error =
                 Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", &template)).unwrap_err();

@@ -110,6 +110,13 @@ impl Availability {
         let mut shares = self.sides.iter().flat_map(Served::predictions);
         self.keyspace.is_strict() && shares.any(|(share, it)| it == Some(false) && share.count > 0)
     }
+
+    /// Whether most operations failed at a place where their strict quorum can be reached.
+    pub(super) fn has_refusals_despite_quorum(&self) -> bool {
+        let mut shares = self.lasting().iter().flat_map(Served::predictions);
+        self.keyspace.is_strict()
+            && shares.any(|(share, it)| it == Some(true) && share.interval[1] < 0.5)
+    }
 }
 
 impl Served {

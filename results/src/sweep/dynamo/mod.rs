@@ -113,9 +113,15 @@ impl Tradeoffs {
             runs.iter().filter(|it| it.keyspace.experiment == Experiment::Freshness).collect_vec();
         let faults = runs.iter().filter(|it| it.keyspace.experiment == Experiment::Availability);
         let faults = faults.collect_vec();
-        let losses = faults.iter().filter(|it| is_violated(it.cell, "lost-writes")).map(|it| {
-            Loss { keyspace: it.keyspace, fault: sweep_fault(&it.cell.fault).to_owned() }
+        // A loss counts even in a cell whose other properties are unknown.
+        let is_register = |it: &&Keyspace| it.experiment == Experiment::Availability;
+        let registers = setup.keyspaces.iter().filter(is_register).flat_map(|&keyspace| {
+            let name = keyspace.name();
+            sweep.cells.iter().filter(move |it| it.keyspace == name).map(move |it| (keyspace, it))
         });
+        let losses = registers
+            .filter(|it| is_violated(it.1, "lost-writes"))
+            .map(|(keyspace, cell)| Loss { keyspace, fault: sweep_fault(&cell.fault).to_owned() });
         let mut tradeoffs = Tradeoffs {
             format: FORMAT,
             setup: setup.clone(),
@@ -181,7 +187,8 @@ impl Tradeoffs {
         ];
         let sparse =
             topics.iter().filter(|(_, suffices)| !suffices).map(|(topic, _)| topic).join(", ");
-        if !sparse.is_empty() {
+        // Cells that are left out for another reason leave too few samples, too.
+        if !sparse.is_empty() && self.gaps.is_empty() {
             self.gaps.push(format!("Too few samples of {sparse}: raise --seeds or --lasting."));
         }
         if self.convergence.iter().any(|it| it.times_ms.len() < it.runs) {
@@ -191,6 +198,14 @@ impl Tradeoffs {
             self.gaps.push(format!(
                 "{} was answered where no quorum was reachable (fault: {}). Either the quorums are not \
                  strict, or R and W do not reach the servers.",
+                it.keyspace.sizes(),
+                it.fault
+            ));
+        }
+        if let Some(it) = self.availability.iter().find(|it| it.has_refusals_despite_quorum()) {
+            self.gaps.push(format!(
+                "{} was mostly refused where its quorum was reachable (fault: {}). Either the servers \
+                 had not noticed the fault, or R and W do not reach them.",
                 it.keyspace.sizes(),
                 it.fault
             ));
@@ -256,12 +271,12 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
     for cell in &sweep.cells {
         let problem = if cell.promises.iter().any(Promise::contradicts_theory) {
             "A guaranteed property was violated"
+        } else if is_violated(cell, "convergence") {
+            "The replicas had not converged after `phases.quiesce`"
         } else if cell.failing_baseline().is_some() {
             "Operations failed even without a fault (lower --rate)"
         } else if is_unknown(cell) {
             "A property is unknown"
-        } else if is_violated(cell, "convergence") {
-            "The replicas still differed after `phases.quiesce`"
         } else {
             continue;
         };

@@ -69,7 +69,9 @@ impl Tradeoffs {
         let tables = places.filter_map(|place| {
             let rows = self.costs.iter().filter_map(|cost| {
                 let (_, latencies) = cost.places().into_iter().find(|it| it.0 == place)?;
-                Some(LatencyRow { name: cost.keyspace.sizes(), latencies, stale: cost.stale })
+                // Probes cross data centres, so their staleness belongs to none.
+                let stale = if place.is_none() { cost.stale } else { Share::UNKNOWN };
+                Some(LatencyRow { name: cost.keyspace.sizes(), latencies, stale })
             });
             latency_table(place.unwrap_or("no fault"), &rows.collect_vec())
         });

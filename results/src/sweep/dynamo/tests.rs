@@ -158,20 +158,43 @@ fn another_target_gets_fresh_reads_only_from_strict_quorums_that_lost_nothing() 
     assert_eq!(choice(best_effort, "stale").unwrap(), "No setting");
     let mut lossy = external(&sizes);
     lossy.losses.push(Loss { keyspace: lossy.availability[1].keyspace, fault: "kill".into() });
-    assert!(lossy.text(Style::PLAIN).contains("by earlier ones: R=2 W=2 (kill)"));
+    assert!(lossy.text(Style::PLAIN).contains("one replica: R=2 W=2 (kill)"));
     assert_eq!(choice(lossy, "stale").unwrap(), "No setting");
 }
 
 #[test]
-fn an_answer_without_a_reachable_quorum_is_marked_and_rules_out_all_advice() {
-    for (writes, is_recommended) in [(0, true), (1, false)] {
+fn answers_that_contradict_quorum_theory_are_marked_and_rule_out_all_advice() {
+    for (answered, is_recommended) in [([100, 0], true), ([100, 1], false), ([1, 0], false)] {
         let mut tradeoffs = external(&[[2, 3]]);
-        let served = served(Side::Others, [100, writes]);
+        let served = served(Side::Others, answered);
         tradeoffs.availability[0].sides =
             vec![Served { has_quorum: Some([true, false]), ..served }];
         tradeoffs.conclude();
         assert_eq!(!tradeoffs.recommendations.is_empty(), is_recommended);
         assert_eq!(tradeoffs.text(Style::PLAIN).contains("±5≠"), !is_recommended);
+    }
+}
+
+#[test]
+fn a_loss_in_an_unknown_cell_is_named_and_never_denied() {
+    for (verdict, is_named) in [("invalid", true), ("unknown", false)] {
+        let property =
+            |name, verdict| json!({ "name": name, "verdict": verdict, "broken_runs": 0 });
+        let cell = json!({
+            "configuration": "strict", "fault": "kill", "keyspace": "strict-r2-w2", "runs": [],
+            "worst_run": "", "clients": [], "fell_behind": false,
+            "promises": [property("stale-reads", "unknown"), property("lost-writes", verdict)],
+        });
+        let sweep = serde_json::from_value(json!({
+            "format": 1, "repeat": "", "started": "2020-01-01T00:00:00Z", "duration_ms": 0, "jobs": 1,
+            "runs": 1, "missing_runs": 0, "configurations": [], "faults": [], "cells": [cell],
+        }));
+        let setup = external(&[[2, 2]]).setup;
+        let results =
+            Tradeoffs::measure(&setup, &sweep.unwrap(), &[Samples::default()], Path::new(""));
+        let text = results.unwrap().text(Style::PLAIN);
+        assert_eq!(text.contains("R=2 W=2 (kill)"), is_named, "{text}");
+        assert!(!text.contains("No acknowledged write") && !text.contains("Too few"), "{text}");
     }
 }
 

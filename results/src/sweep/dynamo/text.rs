@@ -109,7 +109,8 @@ impl Tradeoffs {
 
     /// Says which registers lost acknowledged writes. For the bundled store the carts tell more.
     pub(super) fn describe_losses(&self) -> Option<String> {
-        self.setup.target.as_ref().filter(|_| !self.availability.is_empty())?;
+        // Only complete measurements show that nothing was lost.
+        self.setup.target.as_ref().filter(|_| self.gaps.is_empty() || !self.losses.is_empty())?;
         let faults = self.losses.iter().map(|it| &it.fault).unique();
         let mut faults = faults.map(|fault| {
             let losses = self.losses.iter().filter(|it| it.fault == *fault);
@@ -119,7 +120,9 @@ impl Tradeoffs {
             "" => "No acknowledged write was lost in these runs, which had no power loss and no \
                    clock skew."
                 .to_owned(),
-            list => format!("Acknowledged writes were lost, or replaced by earlier ones: {list}."),
+            list => format!(
+                "In the end, acknowledged writes were missing on at least one replica: {list}."
+            ),
         })
     }
 

@@ -61,14 +61,15 @@ impl Experiments<'_> {
                 suite.suite = grid.next_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
-                if !self.is_bundled() && fault == Fault::Calm {
-                    cell.warm_up = cell.suite.phases.warm_up;
+                if !self.is_bundled() {
+                    // Before a fault, the second half is the baseline.
+                    cell.warm_up =
+                        cell.suite.phases.warm_up / if fault == Fault::Calm { 1 } else { 2 };
                 }
                 if self.is_bundled() && setup.datacentres.is_empty() {
                     cell.ready_made = Some(fault);
                 } else {
-                    let predictions =
-                        row.keyspaces.iter().flat_map(|it| predict(setup, *it, fault));
+                    let predictions = row.keyspaces.iter().flat_map(|it| predict(setup, *it));
                     cell.predictions = predictions.collect();
                 }
             }
@@ -249,7 +250,7 @@ impl Experiments<'_> {
             options["ops-per-key"] = json!(4);
         } else {
             // Final reads are slow, so keys last longer. Some servers refuse concurrent writes, so there are more.
-            options["keys"] = json!(keyspace.rate.max(8));
+            options["keys"] = json!(keyspace.rate.max(24));
             options["ops-per-key"] = json!(if setup.nodes > setup.n { 8 } else { 24 });
             let mut own =
                 self.cluster.suite.workloads.iter().map(|it| it.workload.without_command());
@@ -267,7 +268,7 @@ impl Experiments<'_> {
 }
 
 /// Returns what theory expects of `keyspace` on another target, or in several data centres.
-fn predict(setup: &Setup, keyspace: Keyspace, fault: Fault) -> Vec<Prediction> {
+fn predict(setup: &Setup, keyspace: Keyspace) -> Vec<Prediction> {
     let is_fresh = setup.guarantees_fresh_reads(keyspace);
     let gap = if setup.overlaps(keyspace) {
         "the quorums are not strict"
@@ -276,12 +277,8 @@ fn predict(setup: &Setup, keyspace: Keyspace, fault: Fault) -> Vec<Prediction> {
     };
     let stale_reads = if is_fresh { Expected::Holds } else { Expected::MayBreak(gap.to_owned()) };
     let is_bundled = setup.target.is_none();
-    // Another server may acknowledge a write that a kill still loses, or order writes by what it has read.
-    let keeps_writes = if is_bundled {
-        keyspace.experiment != Experiment::LwwCart
-    } else {
-        is_fresh && fault != Fault::Kill
-    };
+    // `lost-writes` expects a write on every replica in the end, which quorums alone do not guarantee.
+    let keeps_writes = is_bundled && keyspace.experiment != Experiment::LwwCart;
     let predictions = [
         ("stale-reads", Some(stale_reads)),
         ("lost-writes", keeps_writes.then_some(Expected::Holds)),
