@@ -52,13 +52,10 @@ impl Map {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use serde::de::IgnoredAny;
 
     fn parse(text: &str) -> Result<(), String> {
-        let map = crate::parse::<BTreeMap<String, IgnoredAny>>(text);
-        map.map(drop).map_err(|it| it.to_string())
+        crate::parse::<IgnoredAny>(text).map(drop).map_err(|it| it.to_string())
     }
 
     #[test]
