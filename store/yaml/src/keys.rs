@@ -3,12 +3,17 @@
 //! YAML forbids that, but `serde_yaml` lets the later entry replace the earlier one in a map with free names.
 
 use std::collections::BTreeMap;
+use std::ffi::CString;
 
 use crate::events::{Event, Kind};
 
-/// The unfinished lists (`None`) and maps of a document.
 #[derive(Default)]
-pub(super) struct Keys(Vec<Option<Map>>);
+pub(super) struct Keys {
+    /// The unfinished lists (`None`) and maps of a document.
+    open: Vec<Option<Map>>,
+    /// The text behind each anchor, or `None` for a list or a map.
+    anchors: BTreeMap<CString, Option<String>>,
+}
 
 #[derive(Default)]
 struct Map {
@@ -20,15 +25,23 @@ struct Map {
 
 impl Keys {
     pub(super) fn add(&mut self, event: &Event) -> Result<(), String> {
+        let mut text = (event.kind == Kind::Scalar).then_some(&event.content);
+        match &event.anchor {
+            Some(name) if event.kind == Kind::Alias => {
+                text = self.anchors.get(name).and_then(Option::as_ref);
+            }
+            Some(name) => drop(self.anchors.insert(name.clone(), text.cloned())),
+            None => {}
+        }
         match event.kind {
             Kind::Other => {}
-            Kind::Close => drop(self.0.pop()),
+            Kind::Close => drop(self.open.pop()),
             kind => {
-                if let Some(Some(map)) = self.0.last_mut() {
-                    map.add(event)?;
+                if let Some(Some(map)) = self.open.last_mut() {
+                    map.add(text, event.position.0)?;
                 }
                 if matches!(kind, Kind::Map | Kind::List) {
-                    self.0.push((kind == Kind::Map).then(Map::default));
+                    self.open.push((kind == Kind::Map).then(Map::default));
                 }
             }
         }
@@ -37,13 +50,11 @@ impl Keys {
 }
 
 impl Map {
-    fn add(&mut self, event: &Event) -> Result<(), String> {
+    /// Adds the next key or value. Only scalars have a `text`.
+    fn add(&mut self, text: Option<&String>, line: u64) -> Result<(), String> {
         self.nodes += 1;
-        if self.nodes.is_multiple_of(2) || event.kind != Kind::Scalar {
-            return Ok(());
-        }
-        let key = &event.content;
-        match self.lines.insert(key.clone(), event.position.0) {
+        let Some(key) = text.filter(|_| !self.nodes.is_multiple_of(2)) else { return Ok(()) };
+        match self.lines.insert(key.clone(), line) {
             Some(line) => Err(format!("duplicate entry with key {key:?} (first in line {line})")),
             None => Ok(()),
         }
@@ -64,7 +75,12 @@ mod tests {
             parse("a: 1\nb: [x]\n'a': 2").unwrap_err(),
             "duplicate entry with key \"a\" (first in line 1) at line 3 column 1"
         );
-        for text in ["a: [{ b: { c: 1 }, b: 2 }]", "a: &x 1\nb: *x\nb: 3", "a: { 1: x, '1': y }"] {
+        for text in [
+            "a: [{ b: { c: 1 }, b: 2 }]",
+            "a: &x 1\nb: *x\nb: 3",
+            "a: { 1: x, '1': y }",
+            "a: &x b\nb: 1\n*x : 2",
+        ] {
             assert!(parse(text).unwrap_err().starts_with("duplicate entry"), "{text}");
         }
     }

@@ -55,17 +55,26 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
         validate(name, value).map_err(|it| SuiteError::meaning(file, text, it))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
+    let definition = Regex::new(r"\{%[-+]?\s*(?:for|set|with)\s+\(?(\w+(?:\s*,\s*\w+)*)")
+        .expect("the pattern is valid");
     let mut unused: BTreeSet<&str> = values.keys().map(String::as_str).collect();
     let environment = environment();
     let mut failure = None;
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
         let is_setting = !["suite", "about", "variables"].contains(&section);
         let mut added_bytes = 0;
+        let definitions = definition.captures_iter(scalar).filter_map(|it| it.get(1));
+        let local_names: BTreeSet<&str> =
+            definitions.flat_map(|it| it.as_str().split(',')).map(str::trim).collect();
         let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
             // A text beyond the limit is refused, so it need not grow further.
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
             let Some(value) = value else { return found[0].to_owned() };
             added_bytes += value.len();
+            if local_names.contains(&found[1]) {
+                let message = "a template defines this name too; rename one of the two";
+                failure = Some(Mistake::at(steps!["variables", &found[1]], message));
+            }
             if is_setting {
                 unused.remove(&found[1]);
             }
@@ -292,6 +301,16 @@ phases: { warm-up: "{{size}}s", faults: 1s, recovery: 0s, quiesce: 9s }
             let error = parse("{% if mode > 0.9 %}a{% endif %}").unwrap_err().to_string();
             assert!(error.contains("as text"), "{error}");
             parse(r#"{% if "{{mode}}" == "007" %}a{% endif %}"#).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_reference_that_could_mean_a_name_of_the_template_is_refused() {
+        for template in
+            ["{% for i, mode in x %}{{ mode }}{% endfor %}", "{%- set mode = 2 %}{{mode}}"]
+        {
+            let error = Suite::parse("s.yaml", &SUITE.replace("{{ mode }}", template)).unwrap_err();
+            assert!(error.to_string().contains("rename one"), "{error}");
         }
     }
 
