@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [cases, simulation, kills, recording, disk-model, calibration, semver, mutants, fuzz, peers, targets, findings, engines]
+        stage: [cases, simulation, kills, recording, disk-model, calibration, semver, mutants, fuzz, peers, targets, findings, engines, kubernetes]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.
@@ -31,7 +31,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The host's restriction also applies to ordinary users in this container.
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-      - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev python3-pip xfsprogs
+      - run: apt-get update && apt-get install -y --no-install-recommends default-jre-headless iproute2 libclang-dev nftables python3-pip xfsprogs
       - uses: mamba-org/setup-micromamba@v2
       - if: matrix.stage == 'kills' || matrix.stage == 'recording' || matrix.stage == 'engines'
         run: bash .ci/install /tmp/tools && echo BASH_ENV=/tmp/tools/env >>"$GITHUB_ENV"

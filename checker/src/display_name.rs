@@ -2,18 +2,14 @@
 //!
 //! JSON, CSV, URLs and the names and types of JUnit cases keep the identifier.
 
+use crate::AnomalyKind;
 pub use crate::histories::objects::{Effect, object_effect, object_operation};
 pub use crate::histories::prose::{group_digits, pluralize};
 
 /// Returns the display name of an anomaly.
 pub fn anomaly(identifier: &str) -> &str {
-    match identifier {
-        "lasting refusal" => "post-recovery outage",
-        "no answer where one is owed" => "availability violation",
-        "never at rest" => "convergence timeout",
-        "release without a hold" => "release of an unheld lock",
-        other => other,
-    }
+    let kind = AnomalyKind::from_name(identifier).filter(|it| it.id() == identifier);
+    kind.map_or(identifier, |it| it.name())
 }
 
 /// Returns the display name of a kind of fault.

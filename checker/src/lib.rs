@@ -51,6 +51,7 @@
 //! [`search`], which decides everything else.
 
 mod algorithms;
+mod anomaly_kind;
 mod compat;
 #[doc(hidden)]
 pub mod display_name;
@@ -76,6 +77,7 @@ pub use algorithms::linearizability::custom::{
 };
 pub use algorithms::linearizability::{model, pbs, search, zones};
 pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
+pub use anomaly_kind::AnomalyKind;
 pub use checkers::{
     Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
     Crashes, Distribution, Elections, Eventual, FalseSiblings, Faults, Linearizability, Liveness,
@@ -104,6 +106,9 @@ pub use properties::terms::Terms;
 pub use search::Budget;
 pub use selection::{check_all, for_history, usual_promise};
 #[doc(hidden)]
+pub use verdict::crash_cause::CrashCause;
+#[doc(hidden)]
 pub use verdict::obligation::{Obligation, Status};
 pub use verdict::reason::{Reason, Undecided};
+pub use verdict::signature::{Occurrence, Signature};
 pub use verdict::{finding, level, shrink};

@@ -21,6 +21,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "checker/src",
         &[
             "histories",
+            "anomaly_kind",
             "display_name",
             "format",
             "verdict",
@@ -29,6 +30,32 @@ const LAYERS: &[(&str, &[&str])] = &[
             "properties",
             "certificate",
             "selection",
+        ],
+    ),
+    (
+        "results/src",
+        &[
+            "text",
+            "directory",
+            "faults",
+            "latency",
+            "marks",
+            "known",
+            "counterexample",
+            "events",
+            "snapshot",
+            "run",
+            "chart",
+            "report",
+            "timeline",
+            "render",
+            "batch",
+            "artifact",
+            "bundle",
+            "browse",
+            "bench",
+            "sweep",
+            "explore",
         ],
     ),
     ("harness/src", &["plan", "cluster", "run", "targets", "faults", "trials", "cli"]),
@@ -60,7 +87,8 @@ pub(crate) fn layer_complaint(name: &str, source: &str, library: &str) -> Option
         let path = name.strip_prefix(folder)?.strip_prefix('/')?;
         let own = path.split(['/', '.']).next()?;
         let Some(at) = layers.iter().position(|layer| *layer == own) else {
-            let is_unlisted = folder.ends_with("/run") && own != "mod";
+            let is_complete = folder.ends_with("/run") || *folder == "results/src";
+            let is_unlisted = is_complete && !["mod", "lib"].contains(&own);
             return is_unlisted
                 .then(|| format!("{name}: `{own}` is none of the layers of {folder}"));
         };
@@ -125,7 +153,8 @@ mod tests {
         assert!(message.contains("`plan` must not import `run`"), "{message}");
         assert_eq!(complaint("harness/src/trials/mod.rs"), None);
         assert_eq!(complaint("harness/src/plan/compat.rs"), None);
-        assert_eq!(complaint("results/src/plan/seed.rs"), None);
+        assert_eq!(complaint("workloads/src/plan/seed.rs"), None);
+        assert!(complaint("results/src/text/table.rs").is_some());
     }
 
     #[test]

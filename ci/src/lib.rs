@@ -14,5 +14,6 @@ pub mod nightly;
 pub mod package;
 mod reasons;
 pub mod semver;
+mod sentences;
 pub mod slow;
 pub mod tidy;

@@ -6,6 +6,7 @@
 //! target/package/schism-VERSION-TARGET.tar.gz
 //!   schism-VERSION-TARGET/
 //!     schism  README.md  LICENSE-APACHE  LICENSE-MIT
+//!     ARCHITECTURE.md  docs/  ci/examples/    the manual
 //!     man/        schism.1, and a page for each command
 //!     completions/  for bash, fish and zsh
 //! ```
@@ -21,7 +22,11 @@ use crate::command::{cargo, output, run, target_directory};
 /// The cargo profile of packages: link-time optimisation, and no debug symbols.
 pub const PROFILE: &str = "dist";
 
-const DOCUMENTS: [&str; 3] = ["README.md", "LICENSE-APACHE", "LICENSE-MIT"];
+const DOCUMENTS: [&str; 6] =
+    ["README.md", "LICENSE-APACHE", "LICENSE-MIT", "ARCHITECTURE.md", "docs", "ci/examples"];
+/// What building and running the examples leaves among them.
+const NOT_PACKED: [&str; 7] =
+    ["target", "runs", "results", "secrets", "__pycache__", "Cargo.lock", ".env"];
 const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
 
 /// Builds the archive with this cargo profile. *Returns* its path.
@@ -102,6 +107,14 @@ fn host() -> Result<String> {
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {
+    if from.is_dir() {
+        fs::create_dir_all(to).with_context(|| format!("failed to create {}", to.display()))?;
+        let entries =
+            fs::read_dir(from).with_context(|| format!("failed to read {}", from.display()))?;
+        let names = entries.map(|it| Ok(it?.file_name())).collect::<Result<Vec<_>>>()?;
+        let mut packed = names.iter().filter(|name| NOT_PACKED.iter().all(|it| name != it));
+        return packed.try_for_each(|name| copy(&from.join(name), &to.join(name)));
+    }
     fs::copy(from, to)
         .with_context(|| format!("failed to copy {} to {}", from.display(), to.display()))?;
     Ok(())

@@ -10,6 +10,7 @@
 //! - The checker uses no clock, no async and no randomness.
 //! - Notes of the harness are written and read through their types.
 //! - A finding becomes unknown only through a `checker::Reason`, and every reason is used.
+//! - No code searches the sentences of findings, or spells out the name of an anomaly.
 //! - Declared dependencies are used.
 //! - Every test belongs to a tier that runs it.
 
@@ -21,6 +22,7 @@ use anyhow::{Context, Result};
 use crate::layers::{code_lines, is_exempt, layer_complaint};
 use crate::manifest::names;
 use crate::reasons::{TABLE, unknown_without_reason, unused_reasons, used_reasons};
+use crate::sentences::{KINDS, search_in_sentence, spelled_anomaly};
 
 /// The folder of each crate, and the crates that it may import.
 const EDGES: &[(&str, &[&str])] = &[
@@ -35,6 +37,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("workloads", &["checker", "logs", "secrets", "store"]),
     ("results", &["checker", "logs", "secrets", "yaml"]),
     ("harness/sandbox", &["vfs"]),
+    ("harness/test", &[]),
     ("harness/compose", &["sandbox", "secrets"]),
     ("harness/crash", &["checker", "logs", "results", "sandbox", "yaml"]),
     ("harness/vm", &["checker", "logs", "results", "sandbox", "secrets"]),
@@ -47,6 +50,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "logs",
             "results",
             "sandbox",
+            "schism-test",
             "secrets",
             "store",
             "vm",
@@ -82,6 +86,7 @@ const UNKNOWN_TO_CHECKER: &[&str] =
 pub fn tidy(root: &Path) -> Result<Vec<String>> {
     let mut complaints = Vec::new();
     let (mut used, mut reasons) = (BTreeSet::new(), Vec::new());
+    let kinds = read(&root.join(KINDS))?;
     for (krate, _) in EDGES {
         let folder = root.join(krate);
         let manifest = read(&folder.join("Cargo.toml"))?;
@@ -98,6 +103,8 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             complaints.extend(compose_knowledge(&name, &source));
             complaints.extend(untyped_note(&name, &source));
             complaints.extend(unknown_without_reason(&name, &source));
+            complaints.extend(search_in_sentence(&name, &source));
+            complaints.extend(spelled_anomaly(&name, &source, &kinds));
             reasons.extend(used_reasons(&name, &source));
             text.push_str(&source);
         }
@@ -121,7 +128,9 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
 fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
     let allowed = EDGES.iter().find(|(name, _)| *name == krate).map_or(&[][..], |(_, to)| to);
     let forbidden = |name: &String| {
-        EDGES.iter().any(|(folder, _)| Path::new(folder).ends_with(name))
+        EDGES
+            .iter()
+            .any(|(folder, _)| Path::new(folder).ends_with(name.trim_start_matches("schism-")))
             && !allowed.contains(&name.as_str())
     };
     let in_tests = names(manifest, "dev-dependencies").into_iter();

@@ -1,4 +1,4 @@
-"""Packs a built `schism`, the client adapter and the pytest fixture as a wheel, and prints its path."""
+"""Packs a built `schism`, its manual, the client adapter and the pytest fixture as a wheel, and prints its path."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ MODULES = {
     "pytest_plugin.py": "harness/templates/init/conftest.py",
 }
 LICENSES = ["LICENSE-APACHE", "LICENSE-MIT"]
+# These lie beside the program, as `cargo ci package` has packed them.
+MANUAL = ["README.md", "ARCHITECTURE.md", "docs/**/*", "ci/examples/**/*"]
 PT_INTERP = 3
 
 
@@ -69,8 +71,11 @@ def build(binary: Path, directory: Path) -> Path:
     tags = platform_tags(program)
     script = f"{PACKAGE}-{version}.data/scripts/schism"
     info = f"{PACKAGE}-{version}.dist-info"
+    manual = sorted(it for pattern in MANUAL for it in binary.parent.glob(pattern) if it.is_file())
+    shared = f"{PACKAGE}-{version}.data/data/share/doc/schism"
     files = {
         script: program,
+        **{f"{shared}/{it.relative_to(binary.parent)}": it.read_bytes() for it in manual},
         f"{PACKAGE}/__init__.py": b"",
         f"{PACKAGE}/py.typed": b"",
         **{f"{PACKAGE}/{name}": (ROOT / path).read_bytes() for name, path in MODULES.items()},
@@ -93,7 +98,7 @@ def build(binary: Path, directory: Path) -> Path:
     with ZipFile(wheel, "w") as archive:
         for name, content in files.items():
             entry = ZipInfo(name)
-            entry.external_attr = (stat.S_IFREG | (0o755 if name == script else 0o644)) << 16
+            entry.external_attr = (stat.S_IFREG | (0o755 if name == script or content.startswith(b"#!/") else 0o644)) << 16
             archive.writestr(entry, content, ZIP_DEFLATED)
     return wheel
 

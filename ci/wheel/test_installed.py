@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
 
@@ -20,3 +21,10 @@ def test_the_adapter_serves_a_client() -> None:
         assert client.stdin and client.stdout
         print(json.dumps(request), file=client.stdin, flush=True)
         assert json.loads(client.stdout.readline())["type"] == "init_ok"
+
+
+def test_the_help_names_the_installed_manual() -> None:
+    last_line = subprocess.check_output(["schism", "--help"], text=True).splitlines()[-1]
+    readme = Path(last_line.removeprefix("Manual: "))
+    assert readme.is_relative_to(Path(sys.prefix).resolve())
+    assert (readme.parent / "docs/guides/tutorial.md").is_file()

@@ -27,11 +27,14 @@ mod bundle;
 mod chart;
 mod compat;
 mod counterexample;
+mod directory;
 pub mod events;
 pub mod explore;
+mod faults;
 pub mod known;
 mod latency;
 pub mod marks;
+mod render;
 mod report;
 mod run;
 mod snapshot;
@@ -43,28 +46,25 @@ pub use bundle::{Bundle, CrashBundle};
 pub use compat::*;
 #[doc(hidden)]
 pub use counterexample::context::{KeyContext, Losses};
+pub use directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically, write_report};
 pub use latency::percentiles::{Latencies, Percentile, Percentiles};
 pub use latency::quantiles::{Quantiles, median, quantile};
+pub use render::{load_findings, load_info, render_again, render_all, render_with_known};
 pub use report::annotation::{Annotation, Severity};
+pub use report::files::{RenderError, load_history};
 pub use report::junit::{JunitError, junit, junit_of_findings};
 pub use report::latency_log::{LatencyLog, LatencyLogError};
 pub use report::markdown::markdown;
-pub use report::normalized::NormalizedFindings;
 pub use report::picture::witness_svg;
-pub use report::render::{
-    RenderError, load_findings, load_history, load_info, render_again, render_all,
-    render_with_known,
-};
 pub use report::verdict_text::{brief_verdict_text, findings_text, remedies_text, verdict_text};
 pub use run::command::CommandResult;
-pub use run::directory::{
-    DirectoryError, RunDirectory, mark_as_latest, write_atomically, write_report,
-};
 pub use run::exercised::Exercised;
 pub use run::load::LoadSummary;
 pub use run::run_info::RunInfo;
 pub use run::summary::{Counts, FunctionSummary, PhaseSummary, Summary, WorkloadSummary};
+pub use run::symptom::{ActiveFault, Symptom};
 pub use snapshot::Snapshot;
+pub use snapshot::normalized::NormalizedFindings;
 pub use text::columns::align_columns;
 pub use text::plain::Style;
 pub use text::printable;

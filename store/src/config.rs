@@ -54,7 +54,8 @@ use serde::{Deserialize, Serialize};
 pub struct Config {
     /// The name of the cluster; a node of another cluster is refused in the handshake.
     pub cluster: String,
-    /// The name of this node among `members`.
+    /// The name of this node among `members`. A file may leave it to the command line.
+    #[serde(default)]
     pub node: String,
     /// The data directory; created if it does not exist.
     pub data: PathBuf,

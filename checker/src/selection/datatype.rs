@@ -7,6 +7,7 @@ use super::counter::InferredCounter;
 use super::objects::{has_fencing_tokens, infer_properties};
 use super::queue::InferredQueue;
 use super::survey::{Optional, Strength, survey};
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::{
     Activity, Convergence, LostWrites, Overdrafts, Pipelines, Resurrection, SetFull,
@@ -179,12 +180,18 @@ impl Selector<'_> {
     fn for_grow_only_set(&self) -> Box<dyn Checker> {
         let mut optional = Vec::new();
         if self.hints.has_final_reads() {
-            optional.push(self.optional(Promise::Eventual).forbidding(&["lost element"]));
+            optional.push(
+                self.optional(Promise::Eventual)
+                    .forbidding(const { &[AnomalyKind::LostElement.id()] }),
+            );
         }
         let required = if self.hints.asks(&Function::ReadReplica) {
             // The replicas show whether an element that the last clients missed is really lost.
-            optional
-                .push(self.optional(Promise::Set).stronger().forbidding(&["duplicated element"]));
+            optional.push(
+                self.optional(Promise::Set)
+                    .stronger()
+                    .forbidding(const { &[AnomalyKind::DuplicatedElement.id()] }),
+            );
             self.lost_writes()
         } else {
             self.terms.excusing(Box::new(SetFull::new(self.keyspace.clone()).of_inserts()))

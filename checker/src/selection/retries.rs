@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::histories::prose::phrase;
@@ -15,18 +16,21 @@ const CAUSE: &str = "applied twice, as happens if it is retried after its reply 
 
 /// Appends the hint to the explanation of `anomaly`, if an update that was applied twice explains it.
 pub(super) fn suggest(ledger: &Ledger, anomaly: &mut Anomaly) {
-    let hint = match anomaly.name.as_str() {
-        "duplicated element" => Some(format!("The add may have been {CAUSE}.")),
-        "duplicated append" | "duplicate elements" => {
+    let hint = match anomaly.kind() {
+        Some(AnomalyKind::DuplicatedElement) => Some(format!("The add may have been {CAUSE}.")),
+        Some(AnomalyKind::DuplicatedAppend | AnomalyKind::DuplicateElements) => {
             Some(format!("The append may have been {CAUSE}."))
         }
-        "duplicate record" => Some(format!("The send may have been {CAUSE}.")),
-        "double dequeue" => {
+        Some(AnomalyKind::DuplicateRecord) => Some(format!("The send may have been {CAUSE}.")),
+        Some(AnomalyKind::DoubleDequeue) => {
             Some(format!("Unless the queue delivered it again, the enqueue may have been {CAUSE}."))
         }
-        "counter above its adds" | "counter below its adds" | "impossible sum" | "lost update" => {
-            Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger))
-        }
+        Some(
+            AnomalyKind::CounterAboveItsAdds
+            | AnomalyKind::CounterBelowItsAdds
+            | AnomalyKind::ImpossibleSum
+            | AnomalyKind::LostUpdate,
+        ) => Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger)),
         _ => None,
     };
     anomaly.because.extend(hint.map(|it| format!(" {it}")));

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::compat as by_name;
 use super::obligation::Obligation;
+use crate::AnomalyKind;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
@@ -181,6 +182,13 @@ pub struct Anomaly {
     /// The witness may have further transactions, which show why an edge exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cycle: Vec<Dependency>,
+}
+
+impl Anomaly {
+    /// Returns its kind, or `None` if a custom checker has named it.
+    pub fn kind(&self) -> Option<AnomalyKind> {
+        AnomalyKind::from_name(&self.name)
+    }
 }
 
 /// An edge of a cycle: one transaction of a witness must come before another.

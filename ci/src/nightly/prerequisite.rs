@@ -56,6 +56,20 @@ impl Prerequisite {
         Self { probe: "command -v curl", description: "curl" },
     ];
 
+    /// The prerequisites of `ci/kubernetes`.
+    pub(super) const KUBERNETES: &[Self] = &[
+        Self::DEBIAN_12,
+        Self { probe: "command -v micromamba", description: "micromamba" },
+        Self {
+            probe: "command -v ip && command -v nft && command -v openssl",
+            description: "ip, nft and openssl",
+        },
+        Self {
+            probe: "unshare --mount --cgroup true && test -w /sys/fs/cgroup/cpu/tasks && grep -q :cpu: /proc/self/cgroup",
+            description: "root, and cgroup v1 with a hierarchy for each controller",
+        },
+    ];
+
     pub(super) fn is_met(&self) -> bool {
         let output = Command::new("sh").args(["-c", self.probe]).output();
         output.is_ok_and(|output| output.status.success())

@@ -1,6 +1,7 @@
 //! The stages of `cargo ci nightly`, and the commands that each runs.
 
 use std::env;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -88,6 +89,12 @@ pub(super) const STAGES: &[Stage] = &[
         prerequisites: Prerequisite::ENGINES,
         run: run_engines,
     },
+    Stage {
+        name: "kubernetes",
+        about: "ci/examples/kubernetes on a local cluster; filters: seeds, explore, hosts, membership, restarts",
+        prerequisites: Prerequisite::KUBERNETES,
+        run: run_on_kubernetes,
+    },
 ];
 
 const SOAK_TESTS: &str =
@@ -130,6 +137,7 @@ const FINAL_READ_SEEDS: Size = Size { full: 100_000, ..SEEDS };
 const CALIBRATION_SEEDS: Size = Size { short: 10, full: 30, ..SEEDS };
 const KILLS: Size = Size { variable: "SCHISM_TEST_KILLS", short: 8, full: 100 };
 const CUT_OFFS: Size = Size { variable: "SCHISM_TEST_CUT_OFFS", short: 50, full: 500 };
+const RESTARTS: Size = Size { variable: "SCHISM_TEST_RESTARTS", short: 1, full: 10 };
 const FUZZ_SECONDS: Size = Size { variable: "SCHISM_TEST_FUZZ_SECONDS", short: 10, full: 600 };
 
 impl Size {
@@ -240,19 +248,40 @@ fn run_engines(job: &Job<'_>) -> Result<()> {
     run(script.args(&job.filters))
 }
 
+fn run_on_kubernetes(job: &Job<'_>) -> Result<()> {
+    let tests = matching(&["seeds", "explore", "hosts", "membership", "restarts"], &job.filters)?;
+    let scripts = job.root.join("ci/kubernetes");
+    let tools = target_directory(job.root).join("kubernetes");
+    run(Command::new(scripts.join("install.sh")).arg(&tools))?;
+    let schism = release_binary(job)?;
+    run(Command::new(scripts.join("cluster.sh"))
+        .args([&tools, &schism])
+        .args(["python3", "-B"])
+        .arg(scripts.join("main.py"))
+        .args(tests)
+        .env("SCHISM", &schism)
+        .env(RESTARTS.variable, RESTARTS.choose(job)))
+}
+
+/// Builds schism, unless `SCHISM_TEST_BINARY` names a binary.
+fn release_binary(job: &Job<'_>) -> Result<PathBuf> {
+    if let Some(binary) = env::var_os("SCHISM_TEST_BINARY") {
+        return Ok(binary.into());
+    }
+    run(&mut cargo(job.root, "build --release --bin schism"))?;
+    Ok(target_directory(job.root).join("release/schism"))
+}
+
 fn run_old_releases(job: &Job<'_>, patterns: &[String], seeds: &str) -> Result<()> {
     run(release_script(job, ".ci/old-releases")?.args(patterns).env("SCHISM_TEST_RUNS", seeds))
 }
 
 /// Returns a call of a script that tests third-party releases, with the directory for them as its
-/// first argument. Builds schism unless `SCHISM_TEST_BINARY` names a binary.
+/// first argument.
 fn release_script(job: &Job<'_>, path: &str) -> Result<Command> {
     let target = target_directory(job.root);
     let mut script = Command::new(job.root.join(path));
-    if env::var_os("SCHISM_TEST_BINARY").is_none() {
-        run(&mut cargo(job.root, "build --release --bin schism"))?;
-        script.env("SCHISM_TEST_BINARY", target.join("release/schism"));
-    }
+    script.env("SCHISM_TEST_BINARY", release_binary(job)?);
     let directory = env::var_os("SCHISM_TEST_RELEASES");
     script.arg(directory.unwrap_or_else(|| target.join("old-releases").into()));
     Ok(script)

@@ -1,6 +1,6 @@
 //! A report as the cases of a command's result.
 
-use checker::Verdict;
+use checker::{Signature, Verdict};
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::Run;
@@ -39,6 +39,9 @@ impl Report {
             case: Some(cause.heading()),
             message: cause.symptom.clone(),
             details: cause.text(Style::PLAIN),
+            fingerprint: Some(
+                Signature::new("crash-points", &cause.heading()).fingerprint(&self.suite),
+            ),
             directory: Some(cause.directory.clone()),
             ..Run::new(&self.suite, 0, verdict.into(), &cause.repeat)
         })

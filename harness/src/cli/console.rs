@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context;
 use results::{Style, printable};
@@ -17,6 +18,24 @@ pub(super) fn reserve_standard_output() {
     IS_RESERVED.store(true, Relaxed);
 }
 
+/// The text that waits for a snapshot's comparison. `None` if text is printed at once.
+static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
+
+fn held() -> MutexGuard<'static, Option<Vec<String>>> {
+    HELD.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Holds back what [`say`] gets, until [`release_text`].
+pub(super) fn hold_text() {
+    *held() = Some(Vec::new());
+}
+
+/// Prints the text that was held back if it is `needed`, and holds no more.
+pub(super) fn release_text(needed: bool) -> Result<(), Failure> {
+    let texts = held().take().filter(|_| needed);
+    texts.iter().flatten().try_for_each(|it| say(it))
+}
+
 /// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
 /// `NO_COLOR` is set; otherwise plain.
 pub(crate) fn style() -> Style {
@@ -30,6 +49,10 @@ pub(crate) fn style() -> Style {
 
 /// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
 pub(crate) fn say(text: &str) -> Result<(), Failure> {
+    if let Some(texts) = &mut *held() {
+        texts.push(text.to_owned());
+        return Ok(());
+    }
     if IS_RESERVED.load(Relaxed) {
         print_error(text);
         return Ok(());

@@ -102,6 +102,13 @@ fn former_spellings_keep_their_meaning() {
         ("explore --seeds 3..4", "explore --run-numbers 3..4"),
         ("crash-points a --recording-limit 9", "crash-points a --trace-limit 9"),
         ("sweep --fault delay", "sweep --fault impair"),
+        ("sweep -n 3 -r 1,2 -w 2", "sweep --n 3 --r 1,2 --w 2"),
+        ("run --plan-only", "run --dry-run"),
+        ("matrix --print", "matrix --dry-run"),
+        ("check a --json --model set", "check a --findings --datatype set"),
+        ("crash-points a --model posix", "crash-points a --file-system posix"),
+        ("ctl heal --timeout 5", "ctl heal --call-timeout 5"),
+        ("selftest --timeout 5", "selftest --search-timeout 5"),
         ("run --time-limit 5s", "run --time-limit 5"),
     ] {
         assert_eq!(parse(former), parse(current));

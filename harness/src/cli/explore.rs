@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 
@@ -14,11 +14,14 @@ use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::tier::Tier;
 use crate::plan::aliases;
 use crate::plan::suite::NODES_MAX;
+use crate::trials::batch::Shard;
 use crate::trials::explore::space::{Space, fault_kinds};
 use crate::trials::explore::{Explorer, State, lock};
 
 /// A drawn cluster may have a spare node besides these.
 const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
+
+const RUNS: &str = "runs/explore";
 
 const SEEDS_HELP: &str = "Execute only these of the runs that --seed generates: a count such as 20, or a range such as 101..120";
 
@@ -32,6 +35,7 @@ Examples:
   schism explore etcd --nodes 3,5                  the faults of a suite, in other combinations
   schism explore mine.yaml --fault kill,power-loss
   schism explore --resume runs/explore/latest --time-limit 30m
+  schism explore etcd --seed 1 --shard 2/4 --results shards/2
 
 Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no fault took effect),
 254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
@@ -48,8 +52,11 @@ pub(crate) struct ExploreArguments {
     #[command(flatten)]
     execution: Execution,
     /// Resume the exploration in this directory; relative paths in its suites start at the working directory
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug", "runs"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug"])]
     resume: Option<PathBuf>,
+    /// Do only this part of the runs, such as 2/4, in a new directory; `schism merge` unites the parts
+    #[arg(long, value_name = "M/N")]
+    shard: Option<Shard>,
     /// Random seed; generated if omitted, and always printed
     #[arg(long)]
     seed: Option<u64>,
@@ -66,7 +73,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long)]
     fail_fast: bool,
     /// Directory for explorations; each gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = "runs/explore", conflicts_with = "results")]
+    #[arg(long, value_name = "DIR", default_value = RUNS, conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(
@@ -88,13 +95,17 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     super::bugs::check_available(arguments.bug.is_some())?;
-    let (home, _lock, mut state) = match &arguments.resume {
-        Some(home) => resume(home).map_err(Failure::usage)?,
-        None => begin(arguments, reporter)?,
+    let (home, _lock, mut state) = match (&arguments.resume, arguments.shard) {
+        (Some(base), Some(shard)) => begin_shard(base, shard, arguments, reporter)?,
+        (Some(home), None) => {
+            let resumed = resume(home, arguments).map_err(Failure::usage)?;
+            reporter.record_in(&resumed.0)?;
+            resumed
+        }
+        (None, _) => begin(arguments, reporter)?,
     };
-    if arguments.resume.is_some() {
-        reporter.record_in(&home)?;
-    }
+    let part = state.begin_call(arguments.execution.seeds);
+    reporter.recorder.set_exploration(part).map_err(Failure::harness)?;
     let page = home.join("report.html");
     let explorer = Explorer {
         home,
@@ -104,7 +115,6 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         executor: arguments.execution.executor(arguments.tier)?,
         report: print_error,
     };
-    state.results.resume = explorer.command_for("explore --resume", &explorer.home);
     print_error(&format!(
         "explore {}\nseed    {}\npage    {}",
         state.results.name,
@@ -146,6 +156,11 @@ fn begin(
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, State), Failure> {
+    if arguments.shard.is_some() && arguments.seed.is_none() {
+        let why =
+            "--shard needs --seed or --resume, because each shard would generate a different seed";
+        return Err(Failure::usage(anyhow!(why)));
+    }
     let space = Space {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
@@ -156,13 +171,44 @@ fn begin(
     space.validate().map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
-    Ok((home, lock, State::new(space, seed(arguments.seed)?)))
+    Ok((home, lock, State::new(space, seed(arguments.seed)?, arguments.shard)))
 }
 
-fn resume(home: &Path) -> anyhow::Result<(PathBuf, File, State)> {
-    let lock = lock(home)?;
-    // The link `latest` may name another exploration before this one ends.
-    let home = home.canonicalize()?;
-    let state = State::load(&home).context("there is no exploration to resume")?;
+/// Creates the directory of a shard that continues the exploration in `base`.
+fn begin_shard(
+    base: &Path,
+    shard: Shard,
+    arguments: &ExploreArguments,
+    reporter: &mut Reporter,
+) -> Result<(PathBuf, File, State), Failure> {
+    let (base, state) = load(base).map_err(Failure::usage)?;
+    let home = reporter.home(&arguments.runs)?;
+    let lock = lock(&home).map_err(Failure::usage)?;
+    let state = state.into_shard(shard, &base, &home).map_err(Failure::usage)?;
     Ok((home, lock, state))
+}
+
+fn resume(home: &Path, arguments: &ExploreArguments) -> anyhow::Result<(PathBuf, File, State)> {
+    ensure!(
+        arguments.runs == Path::new(RUNS),
+        "--resume goes on in its directory, so --runs needs --shard"
+    );
+    let home = locate(home)?;
+    let lock = lock(&home)?;
+    let (home, state) = load(&home)?;
+    Ok((home, lock, state))
+}
+
+fn load(home: &Path) -> anyhow::Result<(PathBuf, State)> {
+    let home = locate(home)?;
+    let state = State::load(&home).context("there is no exploration to resume")?;
+    Ok((home, state))
+}
+
+/// Returns the exploration at `path`, which may also be the result that holds it.
+fn locate(path: &Path) -> anyhow::Result<PathBuf> {
+    let inner = path.join("explore");
+    let home = if inner.join(State::FILE).exists() { &inner } else { path };
+    // The link `latest` may name another exploration before this one ends.
+    home.canonicalize().with_context(|| format!("failed to open {}", home.display()))
 }

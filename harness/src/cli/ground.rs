@@ -22,10 +22,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// More than a pipe holds.
 const LINES_PER_POLL_MAX: usize = 100_000;
 
-/// Refuses missing secrets, a tier for nodes that run on hosts, and a planted bug that this build lacks.
+/// Refuses missing secrets, a tier or captures for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
     super::bugs::check_available(suite.bug.is_some())?;
+    if suite.pcap && !suite.cluster.hosts.is_empty() {
+        let why =
+            anyhow!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);
+        return Err(Failure::usage(why));
+    }
     if tier == Tier::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }

@@ -180,10 +180,11 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
          {:30}the protocol loop, which needs no changes\n  \
          server.py                     an example server, until you use yours\n  \
          {WORKFLOW_PATH:30}runs the suite on GitHub\n\n\
-         {hosting}{advice}Run it: {enter}schism run suite.yaml",
+         {hosting}{advice}Manual: {}\nRun it: {enter}schism run suite.yaml",
         directory.display(),
         client.files[0].0,
         client.files[1].0,
+        super::manual::location(),
     ))?;
     Ok(0)
 }

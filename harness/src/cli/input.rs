@@ -9,6 +9,7 @@ use super::{Failure, compose, print_error, text_file};
 use crate::plan::Plan;
 use crate::plan::aliases;
 use crate::plan::bench::Benchmark;
+use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Embedded, Suite, store_options};
 
 /// Returns the text of an embedded suite or of a file.
@@ -35,6 +36,11 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
 }
 
 pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
+    load_suite_with(name, &Values::new())
+}
+
+/// Loads a suite with `values` in place of the defaults of its variables.
+pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Failure> {
     let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
     let is_plan = |what: &str| {
         Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
@@ -56,6 +62,11 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
         })
         .map_err(Failure::usage)?;
     if compose::is_in(&text) {
+        if !values.is_empty() {
+            return Err(Failure::usage(anyhow::anyhow!(
+                "--set needs a suite, but {name} is a Compose file"
+            )));
+        }
         return compose::default_suite(name).map_err(Failure::usage);
     }
     let warn = |suite: &Suite| {
@@ -66,17 +77,19 @@ pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
         // Trying a large file as a plan and as a benchmark too would delay its refusal.
-        return Suite::parse(name, &text).inspect(warn).map_err(Failure::usage);
+        return Suite::parse_with(name, &text, values).inspect(warn).map_err(Failure::usage);
     }
-    Suite::parse(name, &text).inspect(warn).map_err(|error| match Plan::parse(name, &text) {
-        Ok(_) => is_plan("plan"),
-        Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
-            Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
+    Suite::parse_with(name, &text, values).inspect(warn).map_err(|error| {
+        match Plan::parse(name, &text) {
+            Ok(_) => is_plan("plan"),
+            Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => Failure::usage(
+                anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"),
+            ),
+            Err(_) if Benchmark::is_in(&text) => {
+                Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
+            }
+            Err(_) => Failure::usage(error),
         }
-        Err(_) if Benchmark::is_in(&text) => {
-            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
-        }
-        Err(_) => Failure::usage(error),
     })
 }
 

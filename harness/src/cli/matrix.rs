@@ -43,7 +43,7 @@ pub(crate) struct MatrixArguments {
     #[arg(long, value_name = "COLUMN")]
     column: Vec<String>,
     /// Print the suites of the cells, and run nothing
-    #[arg(long, conflicts_with = "ResultOptions")]
+    #[arg(long, visible_alias = "dry-run", conflicts_with = "ResultOptions")]
     print: bool,
     #[command(flatten)]
     search: SearchOptions,

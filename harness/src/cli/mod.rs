@@ -38,6 +38,7 @@ mod marks;
 mod matrix;
 mod members;
 mod node;
+mod node_config;
 mod profile;
 mod recording;
 mod recover;
@@ -60,6 +61,7 @@ mod targets;
 mod text_file;
 mod time_budget;
 mod up;
+mod variables;
 mod withhold;
 mod workloads;
 
@@ -219,7 +221,9 @@ fn run_command_line() -> u8 {
         print_error(&format!("error: {error:#}"));
         return HARNESS_FAILED;
     }
-    let matches = help::grouped(Arguments::command()).try_get_matches();
+    let matches = help::grouped(Arguments::command())
+        .after_help(format!("{EXIT_CODES}\nManual: {}", manual::location()))
+        .try_get_matches();
     let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
         Err(error) if access::has_credentials(&error) => {

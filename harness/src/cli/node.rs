@@ -13,7 +13,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-use super::{Failure, allocator, text_file};
+use super::node_config::NodeIdentity;
+use super::{Failure, allocator};
 use crate::cluster::marks;
 use crate::cluster::tasks::{block_on, spawn};
 use crate::targets::bundled::clock::SkewedClock;
@@ -25,6 +26,8 @@ pub(crate) struct NodeArguments {
     /// Configuration of the node (YAML); without it, the node is alone and holds all keys
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    #[command(flatten)]
+    identity: NodeIdentity,
     /// Address for clients of a single node
     #[arg(
         long,
@@ -70,7 +73,10 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     allocator::set();
     super::bugs::check_available(arguments.bug.is_some())?;
     let config = match &arguments.config {
-        Some(path) => store::Config { is_new_cluster: arguments.new_cluster, ..read_config(path)? },
+        Some(path) => store::Config {
+            is_new_cluster: arguments.new_cluster,
+            ..arguments.identity.read_config(path)?
+        },
         None => single(arguments),
     };
     let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
@@ -148,15 +154,6 @@ fn runtime(threads: u8) -> Result<Runtime, Failure> {
     };
     let runtime = runtime.enable_all().build();
     runtime.context("failed to start the runtime").map_err(Failure::harness)
-}
-
-pub(super) fn read_config(path: &Path) -> Result<store::Config, Failure> {
-    let text = text_file::read(path)
-        .with_context(|| format!("failed to read {}", path.display()))
-        .map_err(Failure::usage)?;
-    yaml::parse(&text)
-        .with_context(|| format!("{} is not the configuration of a node", path.display()))
-        .map_err(Failure::usage)
 }
 
 /// Returns the configuration of a cluster with one node, for `redis-cli` and other clients.

@@ -8,7 +8,8 @@ use itertools::Itertools;
 use store::node::{Recovery, recover_directory};
 
 use super::backup::count_keys;
-use super::{Failure, members, node};
+use super::node_config::NodeIdentity;
+use super::{Failure, members};
 
 /// Arguments of `schism store recover`
 #[derive(Debug, Args)]
@@ -17,6 +18,8 @@ pub(super) struct RecoverArguments {
     /// Configuration of the stopped node
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
+    #[command(flatten)]
+    identity: NodeIdentity,
     /// Apply the recovery; without this, only print what would happen
     #[arg(long)]
     accept_loss: bool,
@@ -33,7 +36,7 @@ a file if they would lose siblings or an expiry time.";
 
 /// Runs the command.
 pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
-    let config = node::read_config(&arguments.config)?;
+    let config = arguments.identity.read_config(&arguments.config)?;
     members::run(async {
         let effect = describe(&recover_directory(&config, arguments.accept_loss).await?);
         let node = &config.node;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use checker::Verdict;
+use checker::{Signature, Verdict};
 use clap::Args;
 use results::{RunDirectory, shell_word};
 
@@ -16,15 +16,18 @@ use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
 use super::snapshot::{Origin, SnapshotOptions};
+use super::style;
 use super::{Failure, exit_code, ground, print_error, say};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
-use crate::trials::{self, Kind, Outcome, Seeds};
+use crate::trials::luck::{BugRate, Passes};
+use crate::trials::{self, Outcome, Seeds};
 
 /// Arguments of `schism replay`
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Other seeds keep the faults of the plan, and generate different operations."
+    after_help = "Other seeds keep the faults of the plan, and generate different operations.\n\
+                  A plan has no variables. To try another setting, edit a copy of it."
 )]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
 pub(crate) struct ReplayArguments {
@@ -51,6 +54,9 @@ pub(crate) struct ReplayArguments {
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) times: u16,
+    /// How often the bug has shown before, such as 1/14; says what valid runs prove
+    #[arg(long, value_name = "SHOWN/RUNS")]
+    rate: Option<BugRate>,
     /// For an executor's runs: run in the plan's own directory, and show this command in the reports
     #[arg(long, hide = true, value_name = "COMMAND")]
     repeat: Option<String>,
@@ -95,7 +101,11 @@ pub(super) fn replay_plan(
     if *record {
         recording::check(&plan.suite)?;
     }
-    if *times > 1 || execution.seeds.is_some() || execution.time_limit.is_some() {
+    if *times > 1
+        || arguments.rate.is_some()
+        || execution.seeds.is_some()
+        || execution.time_limit.is_some()
+    {
         let before = trials::kinds(&reproduction.saved_findings());
         return replay_many(&plan, &before, runs, arguments, reporter);
     }
@@ -125,7 +135,7 @@ fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
 /// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
 fn replay_many(
     plan: &Plan,
-    before: &[Kind],
+    before: &[Signature],
     runs: &Path,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
@@ -161,6 +171,10 @@ fn replay_many(
             say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
         }
         say(&format_counts(&outcomes, before))?;
+        let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
+        if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
+            say(style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end())?;
+        }
         say(&format!("\nThe runs are in {}", runs.display()))?;
     }
     match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
@@ -172,7 +186,7 @@ fn replay_many(
 
 /// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
 /// which the original run found, are listed even if none of these runs shows them.
-fn format_counts(outcomes: &[Outcome], before: &[Kind]) -> String {
+fn format_counts(outcomes: &[Outcome], before: &[Signature]) -> String {
     let times = outcomes.len();
     let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
         (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
@@ -180,7 +194,8 @@ fn format_counts(outcomes: &[Outcome], before: &[Kind]) -> String {
     let verdicts = verdicts.iter().filter(|(_, count)| *count > 0);
     let verdicts: Vec<String> =
         verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
-    let mut counts: BTreeMap<Kind, usize> = before.iter().map(|kind| (kind.clone(), 0)).collect();
+    let mut counts: BTreeMap<Signature, usize> =
+        before.iter().map(|kind| (kind.clone(), 0)).collect();
     for kind in outcomes.iter().flat_map(|outcome| trials::kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
@@ -228,13 +243,14 @@ mod tests {
             Outcome {
                 verdict,
                 findings: vec![finding],
+                symptoms: Vec::new(),
                 operations: 0,
                 known: None,
                 took: Duration::ZERO,
                 directory: "run".into(),
             }
         };
-        let kind = |name: &str| Kind { checker: "linearizability".into(), anomaly: name.into() };
+        let kind = |name: &str| Signature::new("linearizability", name);
         let outcomes =
             [outcome(&["stale read", "stale read"]), outcome(&[]), outcome(&["stale read"])];
         insta::assert_snapshot!(format_counts(&outcomes, &[kind("stale read"), kind("lost write")]), @r"

@@ -36,6 +36,9 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     arguments.result.report(
         "report",
         arguments.snapshot.after(Origin::Recorded, |reporter| {
+            if arguments.snapshot.is_given() {
+                super::console::hold_text();
+            }
             let reproduction =
                 Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
             // The new reports must mask what the old ones did.

@@ -75,14 +75,18 @@ pub(crate) fn run(
 ) -> Result<u8, Failure> {
     let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
     match &options.suites[..] {
+        _ if let Some(snapshots) = snapshot.directory() => result.report("run", |reporter| {
+            batch::run(options, batch, Some(snapshots), result.output(), reporter).map(|()| 0)
+        }),
         suites if snapshot.is_given() => result.report(
             "run",
             snapshot.after(Origin::Live, |reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
+                    super::console::hold_text();
                     run_one(source, options, reporter)
                 }
                 _ => Err(Failure::usage(anyhow::anyhow!(
-                    "--snapshot needs one run of one suite; for a batch, list `known-failures`"
+                    "for a batch, give --snapshot a directory, such as snapshots/"
                 ))),
             }),
         ),
@@ -93,7 +97,7 @@ pub(crate) fn run(
             result.report("run", |reporter| run_one(source, options, reporter))
         }
         _ => result.report("run", |reporter| {
-            batch::run(options, batch, result.output(), reporter).map(|()| 0)
+            batch::run(options, batch, None, result.output(), reporter).map(|()| 0)
         }),
     }
 }
@@ -119,7 +123,7 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let healthy = if arguments.healthy { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
-    let suite = shell_word(source);
+    let suite = shell_word(source) + &arguments.variables.words();
     let repeat =
         format!("{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{tier}{judged}");
     let directory = create_directory(&plan, &arguments.runs, reporter)?;

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::check::JudgeArguments;
-use super::input::load_suite;
+use super::input::load_suite_with;
+use super::variables::Variables;
 use super::{Failure, default_runs};
 use crate::cluster::tier::Tier;
 use crate::plan::suite::Suite;
@@ -25,8 +26,10 @@ pub(crate) struct RunOptions {
     /// Do a control run: disable the suite's planted bug; the run must then be valid
     #[arg(long = "control", visible_alias = "healthy")]
     pub(super) healthy: bool,
+    #[command(flatten)]
+    pub(super) variables: Variables,
     /// Print the plan, and start nothing
-    #[arg(long)]
+    #[arg(long, visible_aliases = ["dry-run", "print"])]
     pub(super) plan_only: bool,
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
@@ -50,7 +53,7 @@ pub(crate) struct RunOptions {
 impl RunOptions {
     /// Loads the suite `source`, without its bug if that is asked for.
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
-        let mut suite = load_suite(source)?;
+        let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
         if self.record {
             super::recording::check(&suite)?;
@@ -71,6 +74,7 @@ impl Default for RunOptions {
             seed: None,
             runs: default_runs(),
             healthy: false,
+            variables: Variables::default(),
             plan_only: false,
             pcap: false,
             record: false,

@@ -21,7 +21,7 @@ pub(super) struct SearchOptions {
     #[arg(long, value_name = "SEED")]
     first_seed: Option<u64>,
     /// Time to repeat a suite until its expected violation appears; a number alone is seconds
-    #[arg(long, visible_alias = "patience", value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
+    #[arg(long, visible_aliases = ["search-timeout", "patience"], value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
     timeout: Duration,
     /// Directory for runs that do not end as expected
     #[arg(long, value_name = "DIR", required = false, conflicts_with = "results")]

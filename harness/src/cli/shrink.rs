@@ -80,13 +80,12 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let how = Shrink {
         tries: arguments.times.into(),
         was_replayed: false,
-        crash: None,
         deadline: begun + arguments.time_limit.unwrap_or(default_limit),
         scratch: trials::home(&out.with_file_name("shrinking")),
         out: out.clone(),
         executor: Execution::default().executor(arguments.tier)?,
     };
-    let wanted = Wanted { checker: arguments.checker.as_deref(), anomaly: None };
+    let wanted = Wanted { checker: arguments.checker.as_deref(), signature: None };
     let smallest = how.carry_out(plan, &directory, wanted, &print_error);
     let Smallest { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }

@@ -59,7 +59,7 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
     /// Print the configurations as a table file, and run nothing. Pass --fault and --lasting when you run that file
-    #[arg(long, conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
+    #[arg(long, visible_alias = "dry-run", conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
     print: bool,
     #[command(flatten)]
     runner: RunnerOptions,

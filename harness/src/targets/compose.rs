@@ -50,8 +50,6 @@ impl ComposeTarget {
         }
         let description = Description {
             roles: roles.into_iter().map(|it| NodeRole::of_services(it, own)).collect(),
-            // Test templates bring their own clients.
-            client: own.client.clone().or(Some(Speaks::Command(Vec::new()))),
             ready: None,
             leader: None,
             volume: None,
@@ -179,14 +177,6 @@ impl Target for ComposeTarget {
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
-        let needs_client =
-            suite.workloads.iter().any(|it| it.workload.build().own_connector(&[]).is_none());
-        if needs_client && self.own.client.is_none() {
-            return Err(Mistake::at(
-                steps!["cluster", "target"],
-                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
-            ));
-        }
         if self
             .own
             .volume

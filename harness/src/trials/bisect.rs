@@ -14,13 +14,13 @@ use itertools::{Itertools as _, iproduct};
 
 use super::executor::{Executor, Exit};
 use super::subject::Subject;
-use super::{Kind, Seeds, kinds};
+use super::{Seeds, kinds};
 
 /// The results of the runs of one build.
 #[derive(Default)]
 pub(crate) struct BuildResult {
     verdicts: Vec<Verdict>,
-    anomalies: BTreeSet<Kind>,
+    anomalies: BTreeSet<checker::Signature>,
     /// The error of each run that gave no verdict.
     pub(crate) errors: Vec<anyhow::Error>,
 }

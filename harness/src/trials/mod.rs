@@ -6,6 +6,7 @@ pub(crate) mod compare;
 pub(crate) mod crash_points;
 pub(crate) mod executor;
 pub(crate) mod explore;
+pub(crate) mod luck;
 mod outcome;
 pub(crate) mod runner;
 pub(crate) mod search;
@@ -22,7 +23,7 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub(crate) use self::outcome::{Kind, Outcome, kinds};
+pub(crate) use self::outcome::{Outcome, kinds};
 pub(crate) use self::seeds::Seeds;
 use crate::plan::{Plan, references};
 

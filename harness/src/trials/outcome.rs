@@ -1,10 +1,11 @@
 //! The result of a run with a verdict, and the kinds of its anomalies.
 
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::{Anomaly, Finding, Verdict};
+use checker::{Anomaly, Finding, Signature, Verdict};
+use itertools::Itertools as _;
+use results::Symptom;
 use results::known::KnownOutcome;
 
 /// The result of a run.
@@ -14,6 +15,8 @@ pub(crate) struct Outcome {
     pub(crate) verdict: Verdict,
     /// The findings of each checker.
     pub(crate) findings: Vec<Finding>,
+    /// The distinct failures.
+    pub(crate) symptoms: Vec<Symptom>,
     /// Which of the suite's known failures occurred.
     pub(crate) known: Option<KnownOutcome>,
     /// Number of operations of all clients.
@@ -24,32 +27,10 @@ pub(crate) struct Outcome {
     pub(crate) directory: PathBuf,
 }
 
-/// The kind of an anomaly, by which it is recognised in other runs: its name, and the checker that
-/// found it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Kind {
-    pub(crate) checker: String,
-    pub(crate) anomaly: String,
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({})", checker::display_name::anomaly(&self.anomaly), self.checker)
-    }
-}
-
-/// Returns the kinds of anomalies in `findings`, each once, in their order.
-pub(crate) fn kinds(findings: &[Finding]) -> Vec<Kind> {
-    let mut kinds = Vec::new();
-    for finding in findings.iter().filter(|finding| finding.verdict == Verdict::Invalid) {
-        for anomaly in &finding.anomalies {
-            let kind = Kind { checker: finding.checker.clone(), anomaly: anomaly.name.clone() };
-            if !kinds.contains(&kind) {
-                kinds.push(kind);
-            }
-        }
-    }
-    kinds
+/// Returns the signatures of the anomalies in `findings` without their causes, each once, in their order.
+pub(crate) fn kinds(findings: &[Finding]) -> Vec<Signature> {
+    let symptoms = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
+    symptoms.map(|it| Signature::new(&it.checker, &it.anomaly)).unique().collect()
 }
 
 impl Outcome {
@@ -63,15 +44,9 @@ impl Outcome {
         self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
     }
 
-    /// Returns whether an anomaly of this kind was found.
-    pub(crate) fn shows(&self, kind: &Kind) -> bool {
-        kinds(&self.findings).contains(kind)
-    }
-
-    /// Returns whether a node crashed with this [signature](checker::Crashes::signature).
-    pub(crate) fn has_crash(&self, signature: &str) -> bool {
-        let mut anomalies = self.findings.iter().flat_map(|it| &it.anomalies);
-        anomalies.any(|it| checker::Crashes::signature(&it.because).as_deref() == Some(signature))
+    /// Returns whether the failure with this `signature` has occurred.
+    pub(crate) fn shows(&self, signature: &Signature) -> bool {
+        self.symptoms.iter().any(|it| it.signature == *signature)
     }
 
     /// Returns the anomalies found by the checker `name`.

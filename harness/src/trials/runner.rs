@@ -1,15 +1,13 @@
-//! Runs suites from the tests of another crate.
+//! Runs suites from the tests of another crate, through `schism-test`, and returns their findings as types.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
-use std::{fmt, fs};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::{Finding, Verdict};
-use results::Snapshot;
 use results::known::KnownOutcome;
-
-use super::Outcome;
-use super::executor::{Executor, Job};
+use results::{RunDirectory, Snapshot, Summary};
+use serde::Deserialize;
 
 /// Runs suites from `cargo test`. Tests may use runners concurrently.
 ///
@@ -39,21 +37,8 @@ impl Runner {
     ///
     /// If the history cannot be read, or an option is wrong.
     pub fn check(&self, history: impl AsRef<Path>, options: &[&str]) -> Result<Vec<Finding>> {
-        let output = std::process::Command::new(&self.program)
-            .args(["check", "--json"])
-            .args(options)
-            .arg("--")
-            .arg(history.as_ref())
-            .env(super::executor::CHILD_VARIABLE, "1")
-            .output()
-            .with_context(|| format!("failed to start {}", self.program.display()))?;
-        anyhow::ensure!(
-            matches!(output.status.code(), Some(0..=2)),
-            "{}",
-            String::from_utf8_lossy(&output.stderr).trim()
-        );
-        let checked: serde_json::Value = serde_json::from_slice(&output.stdout)?;
-        Ok(serde::Deserialize::deserialize(&checked[0]["findings"])?)
+        let history = schism_test::History::new(history).options(options).program(&self.program);
+        Ok(Deserialize::deserialize(history.try_check()?.findings())?)
     }
 
     /// Runs a suite file, or the embedded suite of that name.
@@ -62,16 +47,19 @@ impl Runner {
     ///
     /// If there is no verdict: the suite is invalid, a node does not start, or the harness fails.
     pub fn run(&self, suite: impl AsRef<Path>, seed: u64) -> Result<RunResult> {
-        let directory = fs::create_dir_all(&self.runs)
-            .and_then(|()| tempfile::TempDir::with_prefix_in("run-", &self.runs))
-            .with_context(|| format!("failed to create a directory in {}", self.runs.display()))?;
-        let arguments = vec!["run".into(), suite.as_ref().into(), format!("--seed={seed}").into()];
-        let job =
-            Job { program: Some(self.program.clone()), arguments, directory: directory.keep() };
-        let Outcome { verdict, findings, known, directory, .. } =
-            Executor::default().run(&job)?.outcome()?;
-        let report = job.read_output().context("failed to read the output of the run")?;
-        Ok(RunResult { verdict, findings, directory, known, report })
+        let suite = schism_test::Suite::new(suite).program(&self.program).runs(&self.runs);
+        let mut report = suite.try_run(seed)?;
+        let directory = report.keep().to_owned();
+        let Summary { verdict, known, .. } =
+            super::read(&RunDirectory::open(&directory)?.summary())?;
+        Ok(RunResult {
+            verdict,
+            findings: Deserialize::deserialize(report.findings())?,
+            directory,
+            known,
+            passes: report.passes(),
+            report: report.to_string(),
+        })
     }
 }
 
@@ -87,6 +75,7 @@ pub struct RunResult {
     /// The run directory, for `replay` and `shrink`.
     pub directory: PathBuf,
     known: Option<KnownOutcome>,
+    passes: bool,
     report: String,
 }
 
@@ -109,8 +98,7 @@ impl RunResult {
     /// Panics with the report unless the run is valid apart from the suite's known failures, and shows the required ones.
     #[track_caller]
     pub fn assert_passes(&self) {
-        let verdict = self.known.as_ref().map_or(self.verdict, KnownOutcome::job_verdict);
-        assert!(verdict == Verdict::Valid, "the run does not pass:\n{self}");
+        assert!(self.passes, "the run does not pass:\n{self}");
     }
 
     /// Panics with the report if the verdict is `Invalid` or `Unknown`.

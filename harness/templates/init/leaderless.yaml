@@ -1,4 +1,5 @@
 # Run from this directory: schism run suite.yaml
+# The last line of `schism --help` says where the manual is.
 suite: my-server
 about: No acknowledged write or delete is lost, and the replicas converge.
 must-recover: true # a cluster that does not serve again after the faults is invalid, not just unknown

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::report::render::load;
+use crate::report::files::load;
 use crate::write_atomically;
 
 pub(super) const FILE: &str = "withheld.json";

@@ -9,6 +9,7 @@ const LOGS_AND_REPORTS: &[&str] = &[
     "BUG.md",
     "batch.json",
     "bench.json",
+    "cause.json",
     "cause.txt",
     "check.log",
     "events.jsonl",

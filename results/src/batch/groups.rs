@@ -1,13 +1,13 @@
 //! Groups equal failures, so that a frequent bug does not push a rare one out of a report.
 
 use std::collections::{BTreeSet, HashMap};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use checker::{Crashes, Finding};
+use checker::{Finding, Signature};
 use itertools::Itertools as _;
 use serde::Serialize;
 
 use super::{Report, Run, Status};
+use crate::run::symptom::Symptom;
 
 /// Largest number of a group's further runs that are named.
 const NAMED_MAX: usize = 20;
@@ -59,6 +59,8 @@ impl Report {
             message: &'r str,
             repeat: &'r str,
             runs: Vec<String>,
+            anomalies: &'r [Symptom],
+            reasons: &'r [String],
         }
         let entries = self.groups().into_iter().map(|Group { first, others }| Entry {
             suite: first.subject(),
@@ -66,27 +68,22 @@ impl Report {
             message: &first.message,
             repeat: &first.repeat,
             runs: [first].into_iter().chain(others).map(Run::name).collect(),
+            anomalies: &first.anomalies,
+            reasons: &first.reasons,
         });
         entries.collect_vec()
     }
 }
 
-/// Hashes what `findings` report, apart from how often and where. Builds that hash differently only group less.
-pub(super) fn fingerprint(findings: &[Finding]) -> String {
-    let mut symptoms = BTreeSet::new();
-    for finding in findings {
-        let checker = (&finding.checker, &finding.keyspace);
-        if finding.anomalies.is_empty() {
-            symptoms.insert((checker, "", without_digits(&finding.summary)));
-        }
-        for anomaly in &finding.anomalies {
-            // Only their text tells assertions and failed commands apart.
-            let text = if anomaly.witness.len() <= 1 { &anomaly.because } else { "" };
-            let signature = Crashes::signature(text).unwrap_or_else(|| without_digits(text));
-            symptoms.insert((checker, &anomaly.name, signature));
-        }
-    }
-    format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(symptoms))
+/// Hashes the signatures of a run's failures, and the checkers and reasons of its `findings` without an anomaly.
+pub(super) fn fingerprint<'s>(
+    signatures: impl Iterator<Item = &'s Signature>,
+    findings: &[Finding],
+) -> String {
+    let others = findings.iter().filter(|it| it.anomalies.is_empty());
+    let others = others.map(|it| Signature::new(&it.checker, &it.reasons().iter().join(" ")));
+    let all: BTreeSet<_> = signatures.cloned().chain(others).collect();
+    all.iter().fold(String::new(), |earlier, it| it.fingerprint(&earlier))
 }
 
 fn without_digits(text: &str) -> String {

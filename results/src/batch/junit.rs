@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::{
     FAILURES_BYTES, NAME_CHARS, Report, Run, Status, Totals, abridged, abridged_scope, fitting,
@@ -54,7 +54,9 @@ impl Report {
             case(run, format!("{remark}{}", run.account(false)))
         }));
         let mut passed: Vec<_> = self.runs.iter().filter(|run| run.status.is_success()).collect();
-        passed.sort_by_key(|run| (run.scope.not_checked.is_empty(), run.status == Status::Valid));
+        passed.sort_by_key(|run| {
+            (!run.is_flaky(), run.scope.not_checked.is_empty(), run.status == Status::Valid)
+        });
         cases.extend(fitting(&passed, VALID_BYTES, |&run| case(run, String::new())));
         cases
     }
@@ -91,8 +93,14 @@ fn case(run: &Run, description: String) -> ((&Run, TestCase), usize) {
     let message = run.short_message();
     let scope = abridged_scope(&run.scope.lines()).join("\n");
     let texts = [&suite, &suite, &run.name(), &message, &description, &scope];
-    let bytes = MARKUP_BYTES + texts.iter().map(|it| encoded_bytes(it)).sum::<usize>();
+    let mut bytes = MARKUP_BYTES + texts.iter().map(|it| encoded_bytes(it)).sum::<usize>();
     let mut status = outcome(run.status, &message);
+    for attempt in &run.retried {
+        let mut rerun = TestRerun::new(NonSuccessKind::Error);
+        rerun.set_type(attempt.status.word()).set_message(attempt.short_message());
+        bytes += MARKUP_BYTES + encoded_bytes(&attempt.short_message());
+        status.add_rerun(rerun);
+    }
     status.set_description(description);
     let mut case = TestCase::new(run.name(), status);
     case.set_classname(format!("schism.{suite}")).set_time(Duration::from_millis(run.duration_ms));

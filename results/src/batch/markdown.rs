@@ -7,7 +7,8 @@ use itertools::Itertools as _;
 
 use super::groups::Group;
 use super::{FAILURES_BYTES, Report, Run, abridged_scope, fitting, left_out, sized};
-use crate::report::markdown::{escape, fenced, fenced_as};
+use crate::report::markdown::{fenced, fenced_as};
+use crate::text::markdown::escape;
 
 /// Largest number of failures that are shown with their counterexamples, and of those that get a line.
 const IN_FULL_MAX: usize = 10;

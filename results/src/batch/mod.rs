@@ -31,8 +31,8 @@ pub use scope::Scope;
 pub use status::Status;
 pub use totals::Totals;
 
-use crate::report::render::RenderError;
-use crate::run::directory::write_report;
+use crate::directory::write_report;
+use crate::report::files::RenderError;
 use crate::run::exercised::Exercised;
 use crate::text::plain::shorten;
 use crate::text::quantity::{count, counted};
@@ -128,9 +128,13 @@ impl Report {
         if self.runs.iter().any(|run| run.case.is_some()) { "case" } else { "run" }
     }
 
-    /// Returns the problems, and then the notes.
+    /// Returns the problems, the notes, and the runs that are flaky.
     fn remarks(&self) -> Vec<String> {
-        [abridged(&self.problems), abridged(&self.notes)].concat()
+        let flaky = self.runs.iter().filter(|run| run.is_flaky());
+        let flaky = flaky.filter_map(|it| {
+            Some(format!("Flaky: {} passed after {}.", it.title(), it.retries()?))
+        });
+        [abridged(&self.problems), abridged(&self.notes), abridged(&flaky.collect_vec())].concat()
     }
 
     /// Returns a line for each suite on what its runs have exercised together.

@@ -1,23 +1,30 @@
 //! One run of a batch, or one case of another command, as its record and its reports show it.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use checker::{FaultWindow, Finding, Verdict};
+use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
 use super::groups::fingerprint;
 use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
 use crate::counterexample::context::KeyContext;
+use crate::counterexample::explanation;
 use crate::known::KnownOutcome;
 use crate::report::verdict_text::{AS_JSON, in_full};
 use crate::run::command::CommandResult;
 use crate::run::exercised::Exercised;
+use crate::run::phrases;
 use crate::run::summary::Summary;
+use crate::run::symptom::Symptom;
 use crate::text::plain::{Style, shorten};
 use crate::text::{quantity, wording};
 
 /// Largest number of characters of the findings and witnesses of a run.
 const DETAILS_CHARS: usize = 8_000;
+/// Largest number of distinct failures of a run that are listed.
+const ANOMALIES_MAX: usize = 20;
 
 /// A run that was started, or a case: a part of another command's result, such as a cell of a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -57,6 +64,15 @@ pub struct Run {
     /// Equal for the runs of a suite that failed in the same way.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
+    /// Its first distinct failures, with the known ones last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub anomalies: Vec<Symptom>,
+    /// The names of the [reasons](checker::Reason) for which something is undecided.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<String>,
+    /// The unknown attempts before this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retried: Vec<Run>,
     /// What the status covers.
     #[serde(flatten)]
     pub scope: Scope,
@@ -84,6 +100,9 @@ impl Run {
             command: None,
             case: None,
             fingerprint: None,
+            anomalies: Vec::new(),
+            reasons: Vec::new(),
+            retried: Vec::new(),
             scope: Scope::default(),
         }
     }
@@ -92,7 +111,8 @@ impl Run {
     pub fn of_command(summary: &Summary) -> Option<Run> {
         let command = summary.command.as_ref()?;
         let info = &summary.run;
-        let mut case = Run::new(&info.suite, info.seed, command.status(), &info.repeat);
+        let status = if command.has_passed() { Status::Passed } else { Status::Invalid };
+        let mut case = Run::new(&info.suite, info.seed, status, &info.repeat);
         case.case = Some(command.name());
         if !command.has_passed() {
             case.message = command.sentence();
@@ -112,8 +132,9 @@ impl Run {
         self.scope = Scope::of(summary, findings);
         self.exercised.clone_from(&summary.exercised);
         self.describe(findings, &summary.faults, &summary.contexts);
+        self.identify(findings, &summary.anomalies);
         if summary.run.interrupted {
-            self.message = shorten(&wording::meaning_of_run(summary, findings), MESSAGE_CHARS);
+            self.message = shorten(&phrases::meaning_of_run(summary, findings), MESSAGE_CHARS);
             if summary.verdict != Verdict::Invalid {
                 // Many checkers say only that the end of the run is missing.
                 self.details.clear();
@@ -124,8 +145,14 @@ impl Run {
 
     /// Sets the scope, the message and the details from findings that belong to no run.
     pub fn explain_findings(&mut self, findings: &[Finding]) {
+        self.explain_symptoms(findings, &Symptom::all(findings, None, None));
+    }
+
+    /// Does what [`Run::explain_findings`] does, with the `symptoms` that a history adds facts to.
+    pub fn explain_symptoms(&mut self, findings: &[Finding], symptoms: &[Symptom]) {
         self.scope = Scope::of_findings(findings);
         self.describe(findings, &[], &[]);
+        self.identify(findings, symptoms);
     }
 
     /// Applies the suite's known failures to an [explained](Run::explain) run: only what they do not list fails it.
@@ -135,7 +162,9 @@ impl Run {
             && known.occurred().next().is_some()
         {
             self.status = known.conclusion.into();
-            self.describe(&known.unlisted(findings), &summary.faults, &summary.contexts);
+            let unlisted = known.unlisted(findings);
+            self.describe(&unlisted, &summary.faults, &summary.contexts);
+            self.identify(&unlisted, &summary.anomalies);
             if summary.run.interrupted && self.status != Status::Invalid {
                 self.status = Status::CutShort;
                 self.message = "The run was interrupted after only known failures.".into();
@@ -154,25 +183,46 @@ impl Run {
         }
     }
 
-    /// Sets the message, the details and the fingerprint from the worst of `findings`.
+    /// Sets the message and the details from the worst of `findings`.
     fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) {
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
         if verdict == Verdict::Valid {
             self.message.clear();
             self.details.clear();
-            self.fingerprint = None;
             return;
         }
         let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
-        let mut message = wording::meaning(verdict, findings, faults)
-            + &wording::extent(findings, faults, contexts);
+        let mut message = explanation::meaning(verdict, findings, faults)
+            + &explanation::extent(findings, faults, contexts);
         if let Some(first) = worst.first().filter(|it| it.anomalies.is_empty()) {
             message = format!("{message} {}: {}", wording::checker(first), first.summary);
         }
         let text = in_full(&worst, faults, contexts, AS_JSON, Style::PLAIN);
         self.message = shorten(&message, MESSAGE_CHARS);
         self.details = shorten(text.trim_end(), DETAILS_CHARS);
-        self.fingerprint = Some(fingerprint(&worst));
+    }
+
+    /// Sets the fields that say what has failed.
+    fn identify(&mut self, findings: &[Finding], symptoms: &[Symptom]) {
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+        let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
+        let unlisted = symptoms.iter().filter(|it| !it.known).map(|it| &it.signature);
+        self.fingerprint = (verdict != Verdict::Valid).then(|| fingerprint(unlisted, &worst));
+        self.anomalies = symptoms.iter().take(ANOMALIES_MAX).cloned().collect();
+        let reasons: BTreeSet<_> = findings.iter().flat_map(Finding::reasons).collect();
+        self.reasons = reasons.iter().map(ToString::to_string).collect();
+    }
+
+    /// Whether it has passed, but only in a retry.
+    pub fn is_flaky(&self) -> bool {
+        self.status.is_success() && !self.retried.is_empty()
+    }
+
+    /// Says why it was retried: `2 unknown attempts: fault-without-effect`.
+    pub fn retries(&self) -> Option<String> {
+        let reasons = self.retried.iter().flat_map(|it| &it.reasons).unique().join(", ");
+        let attempts = quantity::counted(self.retried.len() as u64, "unknown attempt");
+        (!self.retried.is_empty()).then(|| format!("{attempts}: {reasons}"))
     }
 
     /// Names what was tested: `smoke`, or `bench smoke`.
@@ -199,7 +249,8 @@ impl Run {
     /// Returns the result in a line: `valid      smoke, seed 7 (31.0 s)`.
     pub fn line(&self) -> String {
         let took = quantity::duration(self.duration_ms);
-        format!("{:<9}  {} ({took})", self.status.word(), self.title())
+        let retries = self.retries().map(|it| format!(", after {it}")).unwrap_or_default();
+        format!("{:<9}  {} ({took}){retries}", self.status.word(), self.title())
     }
 
     /// Returns the message, in a limited length.

@@ -12,12 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Check;
 use crate::chart::spectrum;
+use crate::directory::write_report;
 use crate::latency::percentile_distribution::parse_percentile_distribution;
 use crate::latency::percentiles::Latencies;
-use crate::report::markdown::{escape, fenced};
-use crate::report::render::{RenderError, json};
-use crate::run::directory::write_report;
+use crate::report::files::{RenderError, json};
+use crate::report::markdown::fenced;
 use crate::run::run_info::RunInfo;
+use crate::text::markdown::escape;
 use crate::text::plain::Style;
 use crate::text::quantity::{microseconds, rate};
 use crate::text::table::Table;

@@ -28,12 +28,12 @@ use self::recording::unmeasured;
 pub use self::recording::{Interval, NodeShare, Recording};
 pub use self::recovery::Disturbance;
 pub use self::timeline::{Outcome, Period, Sample, Timeline};
-pub use crate::latency::estimates::reports_no_reply;
+use crate::directory::{RunDirectory, write_report};
 use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::{Latencies, Percentiles};
+use crate::report::files::{RenderError, json};
 use crate::report::latency_log;
-use crate::report::render::{RenderError, json};
-use crate::run::directory::{RunDirectory, write_report};
+pub use crate::run::estimates::reports_no_reply;
 use crate::run::load;
 use crate::run::run_info::RunInfo;
 

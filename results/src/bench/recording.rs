@@ -4,8 +4,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::{Estimates, Period, Sample, Slot, Timeline, Troubles};
-use crate::latency::estimates::{self, Unmeasured};
 use crate::latency::percentiles::Latencies;
+use crate::latency::unmeasured::Unmeasured;
+use crate::run::estimates;
 
 /// The measurements of one step, without its warm-up.
 #[derive(Clone, Debug, Default)]

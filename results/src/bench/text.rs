@@ -5,7 +5,8 @@ use itertools::Itertools as _;
 
 use super::{Bench, Step};
 use crate::latency::percentiles::{Percentile, Percentiles};
-use crate::report::markdown::{escape, fenced};
+use crate::report::markdown::fenced;
+use crate::text::markdown::escape;
 use crate::text::plain::Style;
 use crate::text::quantity::{count, counted, latency, rate};
 use crate::text::table::Table;

@@ -5,7 +5,7 @@ use askama::Template;
 use super::column::Column;
 use super::query_of;
 use super::run::ListedRun;
-use crate::report::render::RenderError;
+use crate::report::files::RenderError;
 use crate::text::table::Table;
 
 /// The difference of two runs, as texts.

@@ -3,7 +3,7 @@
 use askama::Template;
 
 use super::{directory_url, escaped};
-use crate::report::render::RenderError;
+use crate::report::files::RenderError;
 use crate::text::quantity;
 
 /// An entry of a directory. Directories are ordered before files.

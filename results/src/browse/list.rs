@@ -12,7 +12,7 @@ use super::column::Column;
 use super::query::Query;
 use super::run::ListedRun;
 use super::{directory_url, query_of};
-use crate::report::render::RenderError;
+use crate::report::files::RenderError;
 use crate::text::quantity;
 
 /// The number of runs on a page.

@@ -24,7 +24,7 @@ pub use self::list::{Catalogue, list};
 pub use self::query::Query;
 pub use self::run::{ListedRun, State};
 
-use crate::report::render::RenderError;
+use crate::report::files::RenderError;
 
 /// The beginning of the URL of every file.
 pub const FILES: &str = "/files/";

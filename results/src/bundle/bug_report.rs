@@ -6,7 +6,9 @@ use super::RECORDED;
 use crate::Summary;
 use crate::counterexample::anomalies::Selection;
 use crate::events::RunEvents;
-use crate::report::markdown::{anomaly_section, escape, fenced, fenced_as};
+use crate::report::markdown::{anomaly_section, fenced, fenced_as};
+use crate::run::phrases;
+use crate::text::markdown::escape;
 use crate::text::{printable, quantity, wording};
 
 const EVENTS_MAX: usize = 30;
@@ -26,7 +28,7 @@ pub(super) fn render(
         format!("## {}: {}", escape(&run.suite), wording::verdict(summary.verdict)),
         escape(&format!(
             "{} The run had {nodes} and {faults}.",
-            wording::meaning_of_run(summary, findings)
+            phrases::meaning_of_run(summary, findings)
         )),
     ];
     parts.extend(events.servers.iter().map(|it| fenced_as("text", it)));

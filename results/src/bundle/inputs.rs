@@ -14,7 +14,7 @@ use super::file_kind::{
     extension, is_binary, is_hidden, is_program, is_source, normalize, starts_with,
 };
 use super::{Bundle, layout};
-use crate::run::directory::refused;
+use crate::directory::refused;
 use crate::{DirectoryError, RunDirectory};
 
 /// The files of the build that one of these files belongs to.

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use super::Bundle;
 use crate::RunDirectory;
-use crate::report::render::load;
+use crate::report::files::load;
 
 pub(super) const REPORT: &str = "BUG.md";
 pub(super) const PLAN: &str = "replay.yaml";

@@ -19,9 +19,9 @@ use jiff::Timestamp;
 pub use self::crash_state::CrashBundle;
 use self::inputs::Inputs;
 use self::layout::{INPUTS, PLAN, RECORDED, REPORT, SMALLEST};
+use crate::directory::refused;
 use crate::events::{RunEvents, STORE_EVENTS_FILE, STORE_TRACES_FILE};
-use crate::report::render::load;
-use crate::run::directory::refused;
+use crate::report::files::load;
 use crate::{RenderError, RunDirectory, Summary, load_history};
 
 /// The content of an archive.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::inputs::{Inputs, note};
 use crate::RenderError;
-use crate::run::directory::refused;
+use crate::directory::refused;
 
 /// As for a plan that is replayed.
 const BYTES_MAX: usize = 64 << 20;

@@ -8,8 +8,9 @@ use secrets::{has_private_key, mentions_secret};
 
 use super::file_kind::{is_binary, is_hidden, is_source};
 use super::{Bundle, Content, RECORDED};
-use crate::report::markdown::{escape, fenced};
+use crate::report::markdown::fenced;
 use crate::shell_word;
+use crate::text::markdown::escape;
 
 /// Many runs read these, and they hold no secrets.
 const HARMLESS_FILES: &[&str] = &["/etc/passwd", ".python-version"];

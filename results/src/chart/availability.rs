@@ -3,9 +3,10 @@
 use super::frame::{HEIGHT, Panel, Run, Strip, Tick, headroom, tooltip};
 use super::scale::{Linear, label};
 use super::svg::Rect;
+use crate::run::phrases;
 use crate::run::series::Series;
 use crate::run::summary::Counts;
-use crate::text::{quantity, wording};
+use crate::text::quantity;
 
 const LEGEND: [(&str, &str); 3] =
     [("ok", "ok"), ("info", "info: outcome unknown"), ("fail", "fail: no effect")];
@@ -30,7 +31,7 @@ pub(super) fn panel(workload: &str, unsent: u64, series: &Series, run: Run<'_>) 
                 svg.rect(class, Rect { y, height, ..column }, None);
             }
         }
-        svg.rect("hover", column, Some(&tooltip(period, &wording::counts(counts))));
+        svg.rect("hover", column, Some(&tooltip(period, &phrases::counts(counts))));
         total += counts;
     }
     Panel {

@@ -12,9 +12,9 @@ use itertools::Itertools as _;
 use super::ring::{BOX_WIDTH, Ring, Route, Shape};
 use super::svg::{Anchor, Rect, Svg, polyline};
 use crate::counterexample::cycle::{Cycle, Member};
-use crate::counterexample::transaction::{self, Part};
 use crate::counterexample::witness::SHOWN;
 use crate::text::plain::shorten;
+use crate::text::transaction::{self, Part};
 use crate::text::{quantity, wording};
 
 /// Largest number of steps in a box, without the counts of those left out.

@@ -4,7 +4,8 @@ use checker::FaultWindow;
 
 use super::frame::{Bar, Panel, Run, Strip, tooltip};
 use crate::events::{Span, Track};
-use crate::report::evidence::Evidence;
+use crate::faults::evidence::Evidence;
+use crate::faults::kind_class;
 use crate::text::{display_name, wording};
 
 /// Draws a lane for each of `nodes`, and for each other node that a fault names. Of `spans`, it shows who led.
@@ -66,18 +67,4 @@ fn leader_row(node: &str, spans: &[Span], run: Run<'_>) -> Option<Vec<Bar>> {
 
 fn class_of(fault: &FaultWindow) -> String {
     format!("fault {}{}", kind_class(&fault.kind), if fault.bit { "" } else { " ineffective" })
-}
-
-/// Returns the CSS class for the colour of a kind of fault: network, kills, pauses, disks or other.
-pub(crate) fn kind_class(kind: &str) -> &'static str {
-    match kind {
-        "partition" | "client-partition" | "port-partition" | "impair" | "hold" | "reset" => {
-            "partition"
-        }
-        "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
-        "pause" => "pause",
-        "wipe" | "foreign-disk" | "leftover-node" | "rollback" | "damage" | "disk" | "replace"
-        | "lose-datacentre" => "wipe",
-        _ => "other",
-    }
 }

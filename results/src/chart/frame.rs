@@ -15,7 +15,7 @@ use checker::FaultWindow;
 use super::WIDTH;
 use super::scale::nice;
 use super::svg::{Rect, Svg};
-use crate::run::windows::{Phase, true_end};
+use crate::faults::windows::{Phase, true_end};
 use crate::text::quantity;
 
 /// Height of a plot, so that a vertical coordinate is also a percentage.

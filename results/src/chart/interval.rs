@@ -10,11 +10,11 @@ use checker::{Function, Operation, Outcome};
 use super::frame::Run;
 use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, WIDTH};
-use crate::counterexample::transaction;
 use crate::counterexample::witness::{Layout, Row};
-use crate::run::windows::in_force;
+use crate::faults::windows::in_force;
 use crate::text::display_name;
 use crate::text::quantity;
+use crate::text::transaction;
 use crate::text::wording;
 
 const RIGHT_EDGE: f64 = WIDTH - 16.0;

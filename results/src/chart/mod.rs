@@ -38,7 +38,6 @@ mod svg;
 pub(crate) use curves::{Axis, Band, Curve, banded_curves, curves};
 pub(crate) use cycle::cycle_diagram;
 pub(crate) use estimates::{Estimate, estimates};
-pub(crate) use faults::kind_class;
 pub(crate) use frame::Run;
 pub(crate) use interval::interval_diagram;
 pub(crate) use overview::Overview;

@@ -8,9 +8,9 @@ use super::scale::{Linear, label};
 use super::{availability, faults, latency, repair};
 use crate::counterexample::anomalies::Found;
 use crate::events::{RunEvents, Window, moments};
+use crate::faults::windows::Phase;
 use crate::run::series::Series;
 use crate::run::summary::Summary;
-use crate::run::windows::Phase;
 use crate::text::wording;
 
 /// As many as fit on a phone.

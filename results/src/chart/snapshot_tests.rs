@@ -5,7 +5,7 @@ use checker::{Anomaly, History};
 use super::frame::Run;
 use super::*;
 use crate::counterexample::witness::Layout;
-use crate::run::windows;
+use crate::faults::windows;
 
 /// A history with a stale read, a partition and three phases, one second long.
 const RECORDED: &str = include_str!("../../testdata/stale-read.invalid.jsonl");

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use checker::{Anomaly, Crashes, FaultWindow, Finding};
 
-use crate::run::windows::true_end;
+use crate::faults::windows::active_at;
 
 /// Largest number of anomalies that a Markdown or HTML report shows in full.
 pub(crate) const ON_A_PAGE: usize = 8;
@@ -68,10 +68,7 @@ pub(crate) fn in_force<'w>(
 ) -> impl Iterator<Item = &'w FaultWindow> {
     let shown = anomaly.witness.iter().filter(|operation| !operation.untimed);
     let shown = shown.map(|operation| operation.began).max();
-    faults.iter().filter(move |fault| {
-        let (Some(shown), Some(begin)) = (shown, fault.begin) else { return false };
-        fault.bit && begin <= shown && true_end(fault).is_none_or(|end| shown < end)
-    })
+    shown.into_iter().flat_map(move |time| active_at(time, faults))
 }
 
 /// Returns the number of different names among the anomalies of `findings`.

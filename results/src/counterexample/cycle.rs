@@ -6,8 +6,9 @@
 
 use checker::{Anomaly, Dependency, DependencyKind, FaultWindow, Operation};
 
+use crate::counterexample::explanation;
 use crate::counterexample::witness::{self, SHOWN};
-use crate::text::{quantity, wording};
+use crate::text::quantity;
 
 /// The sentence before the edges of a cycle.
 pub(crate) const INTRODUCTION: &str =
@@ -99,5 +100,5 @@ impl<'a> Cycle<'a> {
 pub(crate) fn conclusion(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
     let argument =
         anomaly.because.rfind(END_OF_ARGUMENT).map_or(0, |at| at + END_OF_ARGUMENT.len());
-    wording::because(anomaly, faults)[argument..].trim_start().to_owned()
+    explanation::because(anomaly, faults)[argument..].trim_start().to_owned()
 }

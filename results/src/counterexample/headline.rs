@@ -6,14 +6,13 @@
 use checker::{Anomaly, Function, Operation, Value};
 
 use super::context::MISSED_UPDATES;
-use super::meanings::meaning;
 use crate::text::{display_name, printable, quantity, wording};
 
 /// Says what went wrong.
 pub(crate) fn headline(anomaly: &Anomaly) -> String {
     let name = display_name::anomaly(&anomaly.name);
     missed_update(anomaly)
-        .or_else(|| meaning(name).map(str::to_owned))
+        .or_else(|| anomaly.kind().map(|it| it.meaning().to_owned()))
         .unwrap_or_else(|| format!("A checker reported the violation “{}”.", printable::name(name)))
 }
 

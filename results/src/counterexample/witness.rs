@@ -9,7 +9,7 @@
 
 use checker::{Anomaly, Operation, Outcome};
 
-use crate::counterexample::transaction;
+use crate::text::transaction;
 use crate::text::{printable, quantity, wording};
 
 /// Largest number of operations of a witness that are shown. The others are only counted.

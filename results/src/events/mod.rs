@@ -4,6 +4,7 @@
 //! events.jsonl + nodes/*/node.log + history ─► RunEvents ─► text, JSON, a trace, the lanes of a report
 //! ```
 
+pub(crate) mod counterexample;
 mod format;
 mod journal;
 mod log;
@@ -34,9 +35,9 @@ pub(crate) use self::store::{KeyPlacement, Mechanism, RequestTrace, Responder, S
 use self::store::{Origin, TraceCache};
 pub use self::store::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use crate::RunDirectory;
-use crate::chart::kind_class;
-use crate::report::evidence::Evidence;
-use crate::run::windows::true_end;
+use crate::faults::evidence::Evidence;
+use crate::faults::kind_class;
+use crate::faults::windows::true_end;
 use crate::text::plain::shorten;
 use crate::text::{display_name, quantity};
 

@@ -1,8 +1,8 @@
 //! The periods in which a node was up, paused or down, claimed to lead, or had a fault.
 
 use super::{Event, EventKind, Journal, RunEvents, Window, fault_name};
-use crate::chart::kind_class;
-use crate::run::windows::true_end;
+use crate::faults::kind_class;
+use crate::faults::windows::true_end;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Track {

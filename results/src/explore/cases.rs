@@ -21,6 +21,7 @@ impl Exploration {
                 .map(|(name, it)| Style::PLAIN.wrap(&format!("{name:<11}"), it))
                 .collect(),
             fingerprint: Some(bug.fingerprint.clone()),
+            anomalies: bug.first_run.iter().map(|it| it.symptom.clone()).collect(),
             directory: Some(directory.join(&bug.directory)),
             ..Run::new(&self.name, self.seed, Status::Invalid, &bug.repeat)
         };

@@ -2,6 +2,8 @@
 
 mod cases;
 mod html;
+mod merge;
+mod symptom;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +13,7 @@ use checker::{FaultWindow, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
+pub use self::symptom::BugSymptom;
 use crate::batch::Scope;
 use crate::known::KnownOutcome;
 use crate::marks::Coverage;
@@ -93,6 +96,19 @@ pub struct Bug {
     /// The entries of `known-failures` that would list its first run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suggestion: Option<String>,
+    /// The symptoms of its first run, its own first. Empty in the files of earlier releases.
+    #[serde(default)]
+    pub first_run: Vec<BugSymptom>,
+}
+
+impl Bug {
+    /// The start of [`Bug::smallest`] if the plan was not shrunk.
+    pub const NOT_SHRUNK: &str = "no: ";
+
+    /// Whether shrinking has left a plan.
+    pub fn is_shrunk(&self) -> bool {
+        self.smallest.as_ref().is_some_and(|it| !it.starts_with(Bug::NOT_SHRUNK))
+    }
 }
 
 /// How often a plan showed its bug again.
@@ -127,11 +143,7 @@ impl Exploration {
     /// Adds the operations, marks and faults of a run.
     pub fn add(&mut self, run: &Summary) {
         self.operations += run.operations.ok;
-        match (&mut self.known, &run.known) {
-            (Some(known), Some(added)) => known.merge(added),
-            (None, added) => self.known.clone_from(added),
-            (Some(_), None) => {}
-        }
+        self.add_known(run.known.as_ref());
         // A resumed exploration may have the descriptions of an earlier release.
         for mark in &mut self.coverage.marks {
             if let Some(current) = run.marks.get(&mark.name) {
@@ -149,6 +161,14 @@ impl Exploration {
                 .or_default()
                 .entry(other.to_owned())
                 .or_default() += 1;
+        }
+    }
+
+    fn add_known(&mut self, added: Option<&KnownOutcome>) {
+        match (&mut self.known, added) {
+            (Some(known), Some(added)) => known.merge(added),
+            (None, added) => self.known = added.cloned(),
+            (Some(_), None) => {}
         }
     }
 

@@ -2,16 +2,15 @@
 
 use std::fmt;
 
-use checker::{Anomaly, Finding, display_name};
+use checker::{Anomaly, AnomalyKind, Finding, display_name};
 use regex_lite::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{message, names};
+use super::message;
 
 /// At the end of a cause, it matches any text.
 const WILDCARD: &str = "...";
-const LOST_WRITE: &str = "lost acknowledged write";
 const CAUSE_PREFIXES: [&str; 7] =
     ["lost ", "torn ", "hole in ", "crash ", "restart ", "failed ", "undetected "];
 
@@ -109,15 +108,16 @@ impl KnownFailure {
 
     fn validate_anomalies(&self, has_custom_checkers: bool) -> Result<(), EntryError> {
         for name in &self.anomaly {
-            if !has_custom_checkers && !names::is_built_in(name) {
-                let nearest = names::nearest(name);
+            let kind = AnomalyKind::from_name(name);
+            if !has_custom_checkers && kind.is_none() {
+                let nearest = nearest_names(name);
                 return refuse(
                     "anomaly",
                     format!("no anomaly is called `{name}`; the closest names are {nearest}"),
                 );
             }
             if let Some(node) = self.message.iter().find(|it| is_node_name(it))
-                && display_name::anomaly(name) == LOST_WRITE
+                && kind == Some(AnomalyKind::LostAcknowledgedWrite)
             {
                 return refuse(
                     "message",
@@ -126,7 +126,7 @@ impl KnownFailure {
                     ),
                 );
             }
-            if names::needs_message(name) && self.message.is_empty() {
+            if kind.is_some_and(AnomalyKind::is_generic) && self.message.is_empty() {
                 return refuse(
                     "anomaly",
                     format!(
@@ -188,6 +188,14 @@ impl KnownFailure {
         self.allow_unknown.contains(&finding.checker)
             && self.keyspace.iter().zip(&finding.keyspace).all(|(own, other)| own == other)
     }
+}
+
+/// Lists the three names of anomalies that are most like `name`.
+fn nearest_names(name: &str) -> String {
+    let names = AnomalyKind::names();
+    let names: Vec<_> = names.iter().map(String::as_str).collect();
+    let nearest = similar::get_close_matches(name, &names, 3, 0.0);
+    itertools::join(nearest.iter().map(|it| format!("`{it}`")), ", ")
 }
 
 fn is_node_name(text: &str) -> bool {

@@ -2,13 +2,17 @@
 
 use std::sync::LazyLock;
 
-use checker::Crashes;
+use checker::{Anomaly, AnomalyKind, CrashCause};
 use regex_lite::Regex;
 
 /// An exit status, which is constant and captured; a masked secret; a directory; a word with a digit, or a list of such words.
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"((?:status:?|code|signal:?) \d+)|\*{3,}|\B/\S+/|\w*\d\w*(?:[-.:, ]+\w*\d\w*)*")
-        .expect("the pattern is constant")
+    let date = "Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec";
+    let number = format!(r"(?:\b(?:{date}),? +)*\w*\d\w*");
+    Regex::new(&format!(
+        r"((?:status:?|code|signal:?) \d+)|\*{{3,}}|\B/\S+/|{number}(?:[-.:, ]+{number})*"
+    ))
+    .expect("the pattern is constant")
 });
 /// A line that may help to identify a crash, including source lines and stack frames.
 static RELEVANT: LazyLock<Regex> = LazyLock::new(|| {
@@ -29,10 +33,19 @@ static BEFORE_OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
 });
 const LINE_SEPARATOR: &str = " / ";
 
+/// Whether no operations identify `anomaly`, so that its message must.
+pub(crate) fn is_identified_by_message(anomaly: &Anomaly) -> bool {
+    anomaly.witness.is_empty() || anomaly.kind().is_some_and(AnomalyKind::is_generic)
+}
+
 /// Whether `pattern` occurs in `message`, and not only in what a server logged before its last fatal error.
 pub(super) fn is_match(pattern: &Regex, message: &str) -> bool {
-    let cause = Crashes::cause_in(message).map(|it| format!(". Cause: {it}"));
-    let logged = message.replacen(&cause.unwrap_or_default(), "", 1);
+    let mut logged = message.to_owned();
+    if let Some(mut crash) = CrashCause::from_explanation(message) {
+        logged.truncate(message.len() - crash.sentence().len());
+        crash.message = None;
+        logged += &crash.sentence();
+    }
     let Some(before) = BEFORE_OUTPUT.find(&logged) else { return pattern.is_match(message) };
     let (exit, output) = logged.split_at(before.end());
     let lines: Vec<&str> = output.split(LINE_SEPARATOR).collect();
@@ -53,23 +66,19 @@ fn last_fatal_error(lines: &[&str]) -> usize {
 /// Splits `message` at its times, numbers, node names and directories. Of a crashed node's output, only the
 /// cause remains, or else the lines about fatal errors, or else the last.
 pub(crate) fn constant_parts(message: &str) -> Vec<String> {
-    parts(&secrets::mask(message)).into_iter().map(str::to_owned).collect()
-}
-
-fn parts(message: &str) -> Vec<&str> {
-    let Some((exit, output)) = message.split_once(". Its last output was: ") else {
-        return split(message);
+    let message = secrets::mask(message);
+    let Some(crash) = CrashCause::from_explanation(&message) else {
+        return split(&message).into_iter().map(str::to_owned).collect();
     };
-    let status = exit.rsplit(" into the run it ").next().unwrap_or(exit);
+    let exit = crash.exit();
+    let parts: Vec<&str> = if crash.message.is_some() {
+        split(&exit).into_iter().chain(["Its last output"]).collect()
+    } else {
+        let fatal = fatal_lines(crash.last_output).into_iter().flat_map(split);
+        [crash.status].into_iter().chain(fatal).collect()
+    };
     // The empty part stands for the rest of the output.
-    if Crashes::cause_in(message).is_some() {
-        return [split(status), vec!["Its last output", ""]].concat();
-    }
-    [status]
-        .into_iter()
-        .chain(fatal_lines(output).into_iter().flat_map(split))
-        .chain([""])
-        .collect()
+    parts.into_iter().chain([""]).map(str::to_owned).collect()
 }
 
 fn fatal_lines(output: &str) -> Vec<&str> {

@@ -9,7 +9,6 @@
 
 mod entry;
 pub(crate) mod message;
-pub(crate) mod names;
 pub(crate) mod outcome;
 pub(crate) mod recheck;
 mod suggestion;

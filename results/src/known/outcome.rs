@@ -1,6 +1,6 @@
 //! Which known failures have occurred, and the verdict on everything else.
 
-use checker::{Finding, Undecided, Verdict};
+use checker::{Anomaly, Finding, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +58,10 @@ impl KnownOutcome {
         self.entries.iter().filter(|it| it.count > 0).map(|it| &it.entry)
     }
 
+    pub(crate) fn lists(&self, finding: &Finding, anomaly: &Anomaly) -> bool {
+        self.occurred().any(|it| it.matches(finding, anomaly))
+    }
+
     /// Returns the required entries that have not matched.
     pub fn missing(&self) -> impl Iterator<Item = &KnownFailure> {
         self.entries.iter().filter(|it| it.count == 0 && it.entry.required).map(|it| &it.entry)
@@ -102,12 +106,12 @@ impl KnownOutcome {
 
     fn unlisted_part(&self, finding: &Finding) -> Finding {
         let mut rest = finding.clone();
-        rest.anomalies.retain(|anomaly| !self.occurred().any(|it| it.matches(finding, anomaly)));
+        rest.anomalies.retain(|anomaly| !self.lists(finding, anomaly));
         let mut entries = self.occurred().filter(|it| count_matches(it, finding) > 0).collect_vec();
         if !rest.anomalies.is_empty() || entries.is_empty() && finding.verdict != Verdict::Unknown {
             return rest;
         }
-        if let Some(undecided) = undecided_part(finding) {
+        if let Some(undecided) = finding.undecided_part() {
             let Some(entry) = self.occurred().find(|it| it.allows_unknown(finding)) else {
                 return undecided;
             };
@@ -127,15 +131,12 @@ impl KnownOutcome {
         let mut gaps = Vec::new();
         for finding in findings {
             let checker = crate::text::wording::checker(finding);
-            if undecided_part(finding).is_some()
+            if finding.undecided_part().is_some()
                 && self.occurred().any(|it| it.allows_unknown(finding))
             {
                 gaps.push(format!("{checker}, which is unknown beside a known failure"));
             }
-            let mut known = finding
-                .anomalies
-                .iter()
-                .filter(|anomaly| self.occurred().any(|it| it.matches(finding, anomaly)));
+            let mut known = finding.anomalies.iter().filter(|anomaly| self.lists(finding, anomaly));
             if known.any(|it| recheck::ends_check(finding, it)) {
                 gaps.push(format!(
                     "further violations of {checker} on the keys with a known failure"
@@ -148,19 +149,4 @@ impl KnownOutcome {
 
 fn count_matches(entry: &KnownFailure, finding: &Finding) -> usize {
     finding.anomalies.iter().filter(|it| entry.matches(finding, it)).count()
-}
-
-/// Returns an unknown finding if `finding` is unknown, or has undecided keys beside its invalid ones.
-///
-/// Only the summary records such keys, because the fields of a finding are a stable interface.
-pub(crate) fn undecided_part(finding: &Finding) -> Option<Finding> {
-    let is_undecided = match finding.verdict {
-        Verdict::Valid => false,
-        Verdict::Unknown => true,
-        Verdict::Invalid => finding.summary.contains(" unknown ("),
-    };
-    is_undecided.then(|| {
-        let why = Undecided::from_summary(&finding.summary);
-        finding.clone().into_unknown(&why).at_best_unknown(finding.reasons())
-    })
 }

@@ -17,7 +17,6 @@ use checker::{
 };
 
 use super::KnownFailure;
-use super::outcome::undecided_part;
 
 /// Checkers that stop at the first violation, of a key or of the history.
 pub(crate) const STOP_EARLY: [&str; 5] = [
@@ -111,7 +110,7 @@ impl Recheck<'_> {
             self.add_new_kinds(finding, &next);
             observations = self.known_observations(&next);
             if observations.is_empty() {
-                return undecided_part(&next).filter(|_| undecided_part(finding).is_none());
+                return next.undecided_part().filter(|_| finding.undecided_part().is_none());
             }
         }
     }

@@ -4,12 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{Finding, Verdict, display_name};
+use checker::{AnomalyKind, Finding, Verdict, display_name};
 use itertools::Itertools as _;
 
-use super::message::constant_parts;
-use super::names;
-use super::outcome::undecided_part;
+use super::message::{constant_parts, is_identified_by_message};
 use crate::printable::is_unprintable;
 
 /// Precedes the suggested entries.
@@ -26,16 +24,17 @@ pub fn suggest(findings: &[Finding]) -> Option<String> {
     let mut groups = BTreeMap::<_, BTreeSet<String>>::new();
     for finding in findings.iter().filter(|it| it.verdict == Verdict::Invalid) {
         for anomaly in &finding.anomalies {
-            let has_message = anomaly.witness.is_empty() || names::needs_message(&anomaly.name);
+            let has_message = is_identified_by_message(anomaly);
             let message = has_message.then(|| pattern(&anomaly.because));
             let name = display_name::anomaly(&anomaly.name).to_owned();
             groups.entry((finding.keyspace.clone(), message)).or_default().insert(name);
         }
     }
-    let unknown = findings.iter().filter_map(undecided_part).map(|it| it.checker);
+    let unknown = findings.iter().filter_map(Finding::undecided_part).map(|it| it.checker);
     let unknown = field("allow-unknown", unknown);
     let entries = groups.into_iter().take(LIST_MAX).map(|((keyspace, message), names)| {
-        let warning = if names.contains("stale read") { STALE_READ_WARNING } else { "" };
+        let warning =
+            if names.contains(AnomalyKind::StaleRead.id()) { STALE_READ_WARNING } else { "" };
         entry(&[
             field("anomaly", names),
             warning.to_owned(),

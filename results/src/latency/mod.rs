@@ -1,6 +1,6 @@
 //! Latency statistics: exact quantiles, histograms and their file formats.
 
-pub(crate) mod estimates;
 pub(crate) mod percentile_distribution;
 pub(crate) mod percentiles;
 pub(crate) mod quantiles;
+pub(crate) mod unmeasured;

@@ -14,8 +14,8 @@
 
 use std::fmt::Write as _;
 
-use crate::latency::estimates::Unmeasured;
 use crate::latency::percentiles::Latencies;
+use crate::latency::unmeasured::Unmeasured;
 
 const LINES_A_HALVING: u32 = 5;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;

@@ -7,6 +7,7 @@ use checker::{Anomaly, FaultWindow};
 use crate::counterexample::anomalies::Found;
 use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle, Edge};
+use crate::counterexample::explanation;
 use crate::counterexample::witness::{Layout, Row};
 use crate::text::columns::align_columns;
 use crate::text::plain::{Style, fill, replace_control_characters, shorten};
@@ -36,7 +37,7 @@ pub(super) fn anomaly_text(
         style.dim(&format!("by {}", replace_control_characters(&wording::checkers(&found.by))));
     let because = match Cycle::of(anomaly) {
         Some(cycle) => edges_text(&cycle, &cycle::conclusion(anomaly, faults), place, style),
-        None => style.wrap("  ", &paragraph(&wording::because(anomaly, faults))),
+        None => style.wrap("  ", &paragraph(&explanation::because(anomaly, faults))),
     };
     format!("{name}, {by}\n\n{}{because}", witness_text(anomaly, place, style))
 }

@@ -10,26 +10,29 @@ use checker::{FaultWindow, Finding, History, Outcome, Verdict};
 use itertools::Itertools as _;
 
 use crate::RunDirectory;
-use crate::chart::{self, Overview, Run, Shape, kind_class};
+use crate::chart::{self, Overview, Run, Shape};
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::counterexample::context::{KeyContext, Losses};
 use crate::counterexample::cycle::{self, Cycle};
-use crate::counterexample::excerpt::LogExcerpt;
+use crate::counterexample::explanation;
 use crate::counterexample::headline::headline;
-use crate::counterexample::lanes::Lanes;
 use crate::counterexample::levels::LevelTable;
-use crate::counterexample::quorums::Quorums;
 use crate::counterexample::witness::{Layout, Row};
 use crate::events::RunEvents;
+use crate::events::counterexample::excerpt::LogExcerpt;
+use crate::events::counterexample::lanes::Lanes;
+use crate::events::counterexample::quorums::Quorums;
+use crate::faults::evidence::Evidence;
+use crate::faults::windows::Phase;
+use crate::faults::{kind_class, windows};
 use crate::marks::Coverage;
 use crate::report::diagnostics::Diagnostics;
-use crate::report::evidence::Evidence;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::report::scope::Scope;
 use crate::report::story::{Story, stories};
+use crate::run::load;
+use crate::run::phrases;
 use crate::run::summary::Summary;
-use crate::run::windows::Phase;
-use crate::run::{load, windows};
 use crate::text::display_name;
 use crate::text::{quantity, wording};
 
@@ -176,7 +179,7 @@ fn facts(summary: &Summary) -> Vec<(&'static str, String)> {
         ("Network", run.tier.clone()),
         ("Nodes", run.nodes.join(" ")),
         ("Throughput", format!("{} ok/s", quantity::rate(summary.ok_per_second))),
-        ("Duration", wording::lasted(summary)),
+        ("Duration", phrases::lasted(summary)),
         ("Started", run.started.strftime("%Y-%m-%d %H:%M:%S%.3f UTC").to_string()),
     ]
 }
@@ -195,7 +198,7 @@ fn anomaly_view(
         more => format!("{} more, in findings.json.", quantity::counted(more as u64, "operation")),
     };
     let cycle = Cycle::of(anomaly);
-    let because = if cycle.is_some() { cycle::conclusion } else { wording::because };
+    let because = if cycle.is_some() { cycle::conclusion } else { explanation::because };
     let shows_time = lanes.is_none() && cycle.as_ref().is_none_or(Cycle::has_real_time_edge);
     AnomalyView {
         title: wording::anomaly(anomaly),

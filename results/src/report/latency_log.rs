@@ -27,11 +27,12 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 use jiff::Timestamp;
 
-use crate::latency::estimates::{self, Basis, Unmeasured};
+use crate::faults::windows;
 use crate::latency::percentile_distribution::percentile_distribution;
 use crate::latency::percentiles::Latencies;
+use crate::latency::unmeasured::Unmeasured;
+use crate::run::estimates::{self, Basis};
 use crate::run::under_faults::in_force;
-use crate::run::windows;
 
 const SECOND: u64 = 1_000_000_000;
 const NANOSECONDS_A_MILLISECOND: f64 = 1e6;

@@ -10,15 +10,18 @@ use checker::{Anomaly, FaultWindow, Finding};
 use crate::counterexample::anomalies::{Found, ON_A_PAGE, Selection};
 use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle};
+use crate::counterexample::explanation;
 use crate::counterexample::headline::headline;
 use crate::counterexample::levels::{self, LevelTable};
 use crate::counterexample::witness::Layout;
-use crate::report::evidence::Evidence;
+use crate::faults::evidence::Evidence;
+use crate::faults::windows;
 use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::report::scope::Scope;
+use crate::run::load;
 use crate::run::summary::Summary;
-use crate::run::{load, windows};
 use crate::text::display_name;
+use crate::text::markdown::escape;
 use crate::text::{printable, quantity, wording};
 
 const IN_MEMORY: &str = "writing to a string cannot fail";
@@ -104,7 +107,7 @@ pub(crate) fn anomaly_section(found: &Found<'_>, summary: &Summary) -> String {
     let table = witness_table(anomaly);
     let proof = match Cycle::of(anomaly) {
         Some(cycle) => head + &table + &edge_list(&cycle, &cycle::conclusion(anomaly, faults)),
-        None => format!("{head}{table}\n{}\n", escape(&wording::because(anomaly, faults))),
+        None => format!("{head}{table}\n{}\n", escape(&explanation::because(anomaly, faults))),
     };
     proof + &KeyContext::find(&summary.contexts, anomaly).map(context_section).unwrap_or_default()
 }
@@ -217,25 +220,6 @@ pub(crate) fn fenced_as(language: &str, code: &str) -> String {
     let longest = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
     format!("{fence}{language}\n{code}\n{fence}")
-}
-
-/// Escapes `text` for Markdown and HTML, on one line.
-pub(crate) fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '\\' | '|' | '`' | '*' | '_' | '[' | ']' | '~' | '#' | '$' => {
-                escaped.push('\\');
-                escaped.push(letter);
-            }
-            control if printable::is_unprintable(control) => escaped.push(' '),
-            plain => escaped.push(plain),
-        }
-    }
-    escaped
 }
 
 #[cfg(test)]

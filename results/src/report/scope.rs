@@ -1,11 +1,12 @@
 //! The opening of a report: the verdict, what was checked, and what was not.
 
-use checker::{Finding, Function, Undecided, Verdict};
+use checker::{Finding, Function, Reason, Undecided, Verdict};
 
-use super::normalized::is_passed_self_check;
 use super::verdict_text::{MEASUREMENTS, warns_of_load};
 use crate::run::command::CommandResult;
+use crate::run::phrases;
 use crate::run::summary::{Counts, Summary};
+use crate::snapshot::normalized::is_passed_self_check;
 use crate::text::quantity::{count, counted};
 use crate::text::{display_name, printable, wording};
 
@@ -42,13 +43,13 @@ impl<'a> Scope<'a> {
         let mut scope = Scope {
             verdict: wording::verdict(summary.verdict),
             colour: summary.verdict,
-            meaning: wording::meaning_of_run(summary, findings),
+            meaning: phrases::meaning_of_run(summary, findings),
             has_failed_command: summary.command.as_ref().is_some_and(|it| !it.has_passed()),
             properties: Vec::new(),
             supporting: Vec::new(),
             gaps: summary.not_checked.clone(),
             not_attempted: unchecked_reads(summary, findings),
-            warning: findings.iter().find(|it| warns_of_load(it)).map(wording::summary),
+            warning: findings.iter().find(|it| warns_of_load(summary, it)).map(wording::summary),
             operations: operations(summary) + &unsent(summary),
         };
         scope.not_attempted.push(other_faults(summary));
@@ -57,10 +58,7 @@ impl<'a> Scope<'a> {
                 scope.add(finding);
             }
         }
-        if let Some(idle) = findings
-            .iter()
-            .find(|it| it.checker == "activity" && it.summary.starts_with("no workload ran"))
-        {
+        if let Some(idle) = findings.iter().find(|it| it.reasons().contains(&Reason::NoWorkload)) {
             scope.not_attempted = vec![CommandResult::NOT_CHECKED.to_owned()];
             if summary.verdict == Verdict::Unknown {
                 scope.verdict = "Not checked";
@@ -68,9 +66,12 @@ impl<'a> Scope<'a> {
                 scope.gaps.clone_from(&summary.not_checked);
                 let detail = Undecided::from_summary(&idle.summary).detail;
                 // The remark on a failed command would repeat the first sentence.
-                let start = detail.find("; ").filter(|_| !scope.has_failed_command);
-                let remark = start.map_or("", |it| detail.split_at(it).1);
-                scope.meaning = format!("No workload ran, so no property was checked{remark}.");
+                let has_remark = idle.reasons().len() > 1 && !scope.has_failed_command;
+                scope.meaning = if has_remark {
+                    format!("No property was checked: {detail}.")
+                } else {
+                    "No workload ran, so no property was checked.".to_owned()
+                };
                 scope.gaps.extend(summary.command.is_none().then(|| wording::remedies(idle)));
             }
         }
@@ -139,8 +140,8 @@ fn operations(summary: &Summary) -> String {
         }
     }
     let total = summary.operations.total();
-    let head = format!("{} in {}", counted(total, "operation"), wording::lasted(summary));
-    let outcomes = wording::counts(clients);
+    let head = format!("{} in {}", counted(total, "operation"), phrases::lasted(summary));
+    let outcomes = phrases::counts(clients);
     match total.saturating_sub(clients.total()) {
         _ if total == 0 => head,
         0 => format!("{head}: {outcomes}"),

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use checker::{Function, History, Operation, Value};
 use itertools::Itertools as _;
 
-use crate::counterexample::lanes::Lanes;
-use crate::counterexample::quorums::list_responders;
+use crate::events::counterexample::lanes::Lanes;
+use crate::events::counterexample::quorums::list_responders;
 use crate::events::{Mechanism, RunEvents, Span, StoreEvent, Track, Window, seconds};
 use crate::text::wording;
 

@@ -23,13 +23,15 @@ use checker::{FaultWindow, Finding, Reason, Verdict};
 
 use crate::counterexample::anomalies::{ON_A_TERMINAL, Selection};
 use crate::counterexample::context::KeyContext;
+use crate::counterexample::explanation;
 use crate::counterexample::levels::LevelTable;
 use crate::known;
 use crate::report::anomaly_text::{IN_MEMORY, anomaly_text, context_text, paragraph};
-use crate::report::normalized::is_passed_self_check;
 use crate::report::scope::Scope;
 use crate::run::load;
+use crate::run::phrases;
 use crate::run::summary::Summary;
+use crate::snapshot::normalized::is_passed_self_check;
 use crate::text::plain::{Style, replace_control_characters};
 use crate::text::{quantity, wording};
 
@@ -60,7 +62,9 @@ pub fn brief_verdict_text(
 ) -> String {
     let mut by_keyspace = BTreeMap::<_, Vec<&str>>::new();
     let mut detailed = Vec::new();
-    for finding in findings.iter().filter(|it| warns_of_load(it) || !is_passed_self_check(it)) {
+    for finding in
+        findings.iter().filter(|it| warns_of_load(summary, it) || !is_passed_self_check(it))
+    {
         if finding.verdict == Verdict::Valid && !MEASUREMENTS.contains(&&*finding.checker) {
             let name = if finding.checker == "crashes" {
                 "no unplanned crashes"
@@ -84,8 +88,8 @@ pub fn brief_verdict_text(
 }
 
 /// Whether `finding` says that the machine was busy. That self-check never fails, but its warning explains timeouts.
-pub(super) fn warns_of_load(finding: &Finding) -> bool {
-    finding.checker == "starvation" && finding.summary.starts_with("the machine was busy")
+pub(super) fn warns_of_load(summary: &Summary, finding: &Finding) -> bool {
+    summary.starved && finding.checker == "starvation"
 }
 
 /// Renders the verdict and totals of a run, `body`, what was not checked, and the next steps.
@@ -100,7 +104,7 @@ fn run_text(
         let scope = Scope::of(summary, findings);
         headline(scope.verdict, scope.colour, &scope.meaning, style)
     } else {
-        let meaning = wording::meaning_of_run(summary, findings);
+        let meaning = phrases::meaning_of_run(summary, findings);
         headline(wording::verdict(summary.verdict), summary.verdict, &meaning, style)
     };
     if summary.sole_command().is_some() {
@@ -183,7 +187,7 @@ pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style)
     headline(
         wording::verdict(verdict),
         verdict,
-        &wording::meaning(verdict, findings, faults),
+        &explanation::meaning(verdict, findings, faults),
         style,
     ) + &in_full(findings, faults, &[], AS_JSON, style)
 }
@@ -258,8 +262,8 @@ fn numbers(summary: &Summary, style: Style) -> String {
     let operations = quantity::counted(summary.operations.total(), "operation");
     let body = format!(
         "{} · {operations}: {} · {}",
-        wording::lasted(summary),
-        wording::counts(summary.operations),
+        phrases::lasted(summary),
+        phrases::counts(summary.operations),
         wording::faults(&summary.faults),
     );
     let mut text = style.wrap("  ", &replace_control_characters(&head)) + &style.wrap("  ", &body);

@@ -6,7 +6,6 @@ use checker::notes::CommandExit;
 use checker::{Finding, History, Reason};
 use serde::{Deserialize, Serialize};
 
-use crate::batch::Status;
 use crate::text::printable;
 
 const COMMAND_CHARS: usize = 200;
@@ -36,10 +35,6 @@ impl CommandResult {
 
     pub(crate) fn has_passed(&self) -> bool {
         self.exit_code == 0
-    }
-
-    pub(crate) fn status(&self) -> Status {
-        if self.has_passed() { Status::Passed } else { Status::Invalid }
     }
 
     /// Returns the first word of a report on this command.

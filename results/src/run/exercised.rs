@@ -9,7 +9,7 @@ use checker::{FaultWindow, History};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
-use crate::run::windows;
+use crate::faults::windows;
 use crate::text::quantity::{count, counted};
 
 /// What a run has exercised. Final reads and probes do not count.

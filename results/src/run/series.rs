@@ -6,9 +6,9 @@
 
 use checker::History;
 
-use crate::latency::estimates;
+use crate::faults::windows;
+use crate::run::estimates;
 use crate::run::summary::Counts;
-use crate::run::windows;
 use crate::text::wording;
 
 const MILLISECOND: u64 = 1_000_000;

@@ -6,10 +6,11 @@
 
 use std::collections::BTreeMap;
 
-use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Verdict};
+use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Starvation, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::counterexample::context::{KeyContext, Losses};
+use crate::faults::windows;
 use crate::known::KnownOutcome;
 use crate::latency::quantiles::Quantiles;
 use crate::marks::{self, Marks};
@@ -17,9 +18,11 @@ use crate::run::command::CommandResult;
 use crate::run::exercised::Exercised;
 use crate::run::load::LoadSummary;
 use crate::run::measured::{Measured, due, latency};
+use crate::run::phrases;
 use crate::run::run_info::RunInfo;
+use crate::run::symptom::Symptom;
 use crate::run::under_faults::under_faults;
-use crate::run::{load, not_checked, windows};
+use crate::run::{load, not_checked};
 use crate::text::wording;
 
 /// The summary of a run.
@@ -64,6 +67,12 @@ pub struct Summary {
     /// How the user's command under `schism up` has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<CommandResult>,
+    /// The distinct failures. Empty in the files of earlier releases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub anomalies: Vec<Symptom>,
+    /// Whether nodes waited long for a CPU or for their disk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starved: bool,
 }
 
 /// Numbers of operations by outcome.
@@ -177,6 +186,8 @@ impl Summary {
             contexts: KeyContext::all(findings, &history.faults(), history),
             losses: Losses::of(findings, history),
             command: CommandResult::of(history, findings),
+            anomalies: Symptom::all(findings, Some(history), None),
+            starved: Starvation::cause(history).is_some(),
         }
     }
 
@@ -213,7 +224,7 @@ impl Summary {
                 Verdict::Unknown => "Apart from known failures, the verdict is unknown.".to_owned(),
                 Verdict::Invalid => format!(
                     "Not a known failure: {}",
-                    wording::meaning_of_run(self, &known.unlisted(findings))
+                    phrases::meaning_of_run(self, &known.unlisted(findings))
                 ),
             });
         }

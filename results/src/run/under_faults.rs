@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::notes::Arrivals;
 use checker::{FaultWindow, Function, History};
 
+use crate::faults::windows;
 use crate::run::measured::{Measured, due};
 use crate::run::summary::FunctionSummary;
-use crate::run::windows;
 use crate::text::wording;
 
 /// The name under which operations stand that began while no fault was in force.

@@ -5,13 +5,11 @@ use itertools::Itertools as _;
 
 use super::layout::{Datatype, Layout};
 use super::names::Names;
-use crate::known::message::constant_parts;
-use crate::known::names::needs_message;
+use crate::known::message::{constant_parts, is_identified_by_message};
 
 /// Returns the constant parts of the explanation, if no operations identify the anomaly.
 pub(super) fn message(anomaly: &Anomaly) -> Option<String> {
-    (anomaly.witness.is_empty() || needs_message(&anomaly.name))
-        .then(|| constant_parts(&anomaly.because).join("…"))
+    is_identified_by_message(anomaly).then(|| constant_parts(&anomaly.because).join("…"))
 }
 
 /// Returns the heading of `anomaly`, and then the lines below it.

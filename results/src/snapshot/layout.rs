@@ -2,9 +2,7 @@
 //!
 //! Only equality matters for an opaque value, so it can be renamed. In doubt, a value stays as it is.
 
-use checker::{Anomaly, Finding, Function, Operation, Value};
-
-use crate::known::names::is_built_in;
+use checker::{Anomaly, AnomalyKind, Finding, Function, Operation, Value};
 
 /// The structure of an argument or a reply.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,16 +62,20 @@ impl Datatype {
         };
         let name = anomaly.name.as_str();
         let is_counter = name.starts_with("counter ")
-            || name == "impossible sum"
+            || name == AnomalyKind::ImpossibleSum.id()
             || (has(Function::Add) || finding.checker == "eventual")
                 && reads().all(|it| matches!(it, Value::Int(_) | Value::Literal(_)));
-        let is_string = (has(Function::Append) || name == "incomparable reads")
+        let is_string = (has(Function::Append) || name == AnomalyKind::IncomparableReads.id())
             && reads().any(|it| matches!(it, Value::Text(_)));
         let is_list = has(Function::Append)
             || reads().any(|it| matches!(it, Value::Set(items) if !items.is_sorted()));
         match finding.checker.as_str() {
             "counter" | "bank" | "constant-sum" | "pipelines" => Datatype::Literal,
-            _ if is_counter || is_string || finding.uses_custom_model() || !is_built_in(name) => {
+            _ if is_counter
+                || is_string
+                || finding.uses_custom_model()
+                || AnomalyKind::from_name(name).is_none() =>
+            {
                 Datatype::Literal
             }
             "watch" => Datatype::Revisions,

@@ -16,6 +16,7 @@
 mod counterexample;
 mod layout;
 mod names;
+pub(crate) mod normalized;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -24,10 +25,9 @@ use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 
 use crate::known::KnownOutcome;
-use crate::known::outcome::undecided_part;
 use crate::known::recheck::STOP_EARLY;
 use crate::printable::one_line;
-use crate::report::normalized::{is_passed_self_check, qualified_name};
+use crate::snapshot::normalized::{is_passed_self_check, qualified_name};
 
 const HEADER: &str = "schism snapshot 2";
 
@@ -49,7 +49,7 @@ impl Snapshot {
         for (name, findings) in checkers {
             let verdict = worst(findings.iter().copied());
             let is_partial = verdict == Verdict::Invalid
-                && findings.iter().any(|it| undecided_part(it).is_some());
+                && findings.iter().any(|it| it.undecided_part().is_some());
             let remark = if is_partial { ", and partly unknown" } else { "" };
             lines.push(format!("{}: {verdict}{remark}", name.trim_start_matches('/')));
             let anomalies = findings.iter().flat_map(|finding| {
@@ -92,7 +92,7 @@ impl Snapshot {
         let mut gaps = Vec::new();
         for finding in findings {
             let checker = crate::text::wording::checker(finding);
-            if undecided_part(finding).is_some() {
+            if finding.undecided_part().is_some() {
                 gaps.push(format!("{checker}, which is unknown in the snapshot"));
             }
             if !finding.anomalies.is_empty() && STOP_EARLY.contains(&&*finding.checker) {
@@ -139,7 +139,8 @@ fn worst<'f>(findings: impl IntoIterator<Item = &'f Finding>) -> Verdict {
 fn failure_kinds(findings: &[Finding]) -> BTreeSet<String> {
     let mut kinds = BTreeSet::new();
     for finding in findings.iter().filter(|it| it.verdict != Verdict::Valid) {
-        kinds.extend(undecided_part(finding).map(|it| format!("unknown: {}", qualified_name(&it))));
+        kinds
+            .extend(finding.undecided_part().map(|it| format!("unknown: {}", qualified_name(&it))));
         if finding.anomalies.is_empty() {
             kinds.insert(format!("{}: {}", finding.verdict, qualified_name(finding)));
         }

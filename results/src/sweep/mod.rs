@@ -35,9 +35,9 @@ use serde::{Deserialize, Serialize};
 pub use self::proportion::Proportion;
 pub use self::samples::Samples;
 use self::share::Share;
+use crate::directory::write_report;
 use crate::latency::percentiles::Percentiles;
-use crate::report::render::{RenderError, json};
-use crate::run::directory::write_report;
+use crate::report::files::{RenderError, json};
 use crate::text::quantity::percent;
 
 /// The content of `sweep.json`.

@@ -1,11 +1,14 @@
 //! The counts and latencies of the reads or the writes of some clients.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use checker::{Function, Operation, Outcome};
 
 use super::Service;
 use super::proportion::Z;
 use crate::latency::percentiles::{Latencies, Percentile};
 use crate::run::measured::latency;
+use crate::text::transaction::is_read_only;
 
 /// A failure after this many nanoseconds is a timeout, and an earlier one a refusal.
 const LONG_WAIT: u64 = 250_000_000;
@@ -15,7 +18,7 @@ pub(super) struct Operations {
     /// A fraction, because an operation that was never sent is neither read nor write, and counts partly as each.
     pub(super) due: f64,
     pub(super) latencies: Vec<u64>,
-    /// The failures that [`may_be_contention`].
+    /// The failures that [`Contention`] explains.
     pub(super) contended: u64,
     /// The part of `due` that was never sent.
     pub(super) shed: f64,
@@ -30,7 +33,6 @@ impl Operations {
     pub(super) fn add(&mut self, operation: &Operation, is_in_time: bool, elapsed: u64) {
         use Function::{Add, Append, Delete, Enqueue, Remove, Write};
         self.due += 1.0;
-        self.contended += u64::from(may_be_contention(operation));
         if let Some(latency) = latency(operation).filter(|_| is_in_time) {
             self.latencies.push(latency);
             let is_blind = matches!(operation.f, Write | Delete | Add | Remove | Append | Enqueue);
@@ -73,9 +75,73 @@ impl Operations {
     }
 }
 
-/// Whether a healthy server can refuse `operation` because of other clients: an abort, a held lock, an empty queue.
-fn may_be_contention(operation: &Operation) -> bool {
-    use Function::{Acquire, Cas, Dequeue, Other, Release, Transfer, Txn};
-    matches!(operation.outcome, Outcome::Fail)
-        && matches!(operation.f, Txn | Transfer | Cas | Acquire | Release | Dequeue | Other(_))
+/// The updates that overlap another update of their key, by the line of their invocation.
+pub(super) struct Contention(BTreeSet<usize>);
+
+impl Contention {
+    /// *Requires* `operations` in the order of their invocations.
+    pub(super) fn of(operations: &[Operation]) -> Contention {
+        let mut overlapping = BTreeSet::new();
+        let mut latest = BTreeMap::<_, &Operation>::new();
+        for update in
+            operations.iter().filter(|it| it.f != Function::ReadReplica && !is_read_only(it))
+        {
+            let other = latest.entry(&update.key).or_insert(update);
+            if other.invoked != update.invoked && other.completed > Some(update.invoked) {
+                overlapping.extend([other.invoked, update.invoked]);
+            }
+            if update.completed > other.completed {
+                *other = update;
+            }
+        }
+        Contention(overlapping)
+    }
+
+    /// Whether a healthy server can have refused `operation` because of other clients: an abort, a held lock, an
+    /// empty queue, or a write conflict that it reported promptly.
+    pub(super) fn explains(&self, operation: &Operation) -> bool {
+        use Function::{Acquire, Cas, Dequeue, Other, Release, Transfer, Txn};
+        let is_abort = matches!(operation.outcome, Outcome::Fail)
+            && matches!(operation.f, Txn | Transfer | Cas | Acquire | Release | Dequeue | Other(_));
+        let is_prompt = operation.ended.is_some_and(|ended| ended - operation.began < LONG_WAIT);
+        is_abort || !operation.is_ok() && is_prompt && self.0.contains(&operation.invoked)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::History;
+
+    use super::*;
+
+    #[test]
+    fn only_a_prompt_error_beside_another_update_of_its_key_is_a_write_conflict() {
+        // The process, type, function and key of each event, at so many milliseconds.
+        let events = [
+            (0, 0, "invoke write a"),
+            (1, 1, "invoke write a"),
+            (2, 2, "invoke write b"),
+            (3, 3, "invoke read b"),
+            (4, 4, "invoke write a"),
+            (50, 0, "info write a"),
+            (51, 1, "ok write a"),
+            (52, 2, "info write b"),
+            (53, 3, "ok read b"),
+            (900, 4, "info write a"),
+            (901, 5, "invoke write a"),
+            (902, 5, "fail write a"),
+        ];
+        let lines = events.map(|(ms, process, words)| {
+            let words: Vec<_> = words.split(' ').collect();
+            let event = serde_json::json!({
+                "time": ms * 1_000_000, "process": process, "type": words[0], "f": words[1], "key": words[2],
+                "value": process,
+            });
+            format!("{event}\n")
+        });
+        let history = History::parse(lines.concat().as_bytes()).unwrap();
+        let contention = Contention::of(history.operations());
+        let explained = history.operations().iter().filter(|it| contention.explains(it));
+        assert_eq!(explained.map(|it| it.process).collect::<Vec<_>>(), [0]);
+    }
 }

@@ -20,14 +20,15 @@ use checker::{Distribution, FaultWindow, Function, History, Operation, Promise};
 use itertools::Itertools as _;
 
 use super::latency::Latency;
-use super::operations::Operations;
+use super::operations::{Contention, Operations};
 use super::place::Place;
 use super::{Clients, Proportion, Service, Side, Staleness};
-use crate::counterexample::transaction;
-use crate::latency::estimates;
+use crate::faults::windows;
 use crate::latency::percentiles::Latencies;
+use crate::run::estimates;
+use crate::run::load;
 use crate::run::measured::due;
-use crate::run::{load, windows};
+use crate::text::transaction;
 use crate::text::wording;
 
 /// Clients connect in the first third of the time without a fault, but for no more than so many nanoseconds.
@@ -133,6 +134,7 @@ impl Samples {
     /// Adds the operations in the history. Returns the share of reads among them.
     fn add_sent(&mut self, history: &History, keyspace: &str, periods: &[Period<'_>]) -> f64 {
         let mut counts = [0.0_f64; 2];
+        let contention = Contention::of(history.operations());
         for operation in history.operations() {
             if operation.f == Function::ReadReplica || wording::workload(operation) != keyspace {
                 continue;
@@ -145,7 +147,9 @@ impl Samples {
             // The fault may have delayed an operation that was under way when it began.
             if side != Side::NoFault || is_in_time {
                 let elapsed = due(operation) - period.due.start;
-                self.group(side, node, elapsed)[kind].add(operation, is_in_time, elapsed);
+                let operations = &mut self.group(side, node, elapsed)[kind];
+                operations.add(operation, is_in_time, elapsed);
+                operations.contended += u64::from(contention.explains(operation));
             }
         }
         counts[0] / (counts[0] + counts[1]).max(1.0)
@@ -224,7 +228,7 @@ impl Samples {
     }
 
     /// Whether so many reads or writes failed without a fault that failures under one cannot be attributed to it.
-    /// Aborted transactions and the like do not count.
+    /// Aborted transactions, write conflicts and the like do not count.
     pub fn baseline_fails(&self) -> bool {
         self.sum(|it| it.side == Side::NoFault).iter().any(|it| {
             let answered = it.latencies.len() as u64 + it.contended;

@@ -5,8 +5,9 @@ use itertools::Itertools as _;
 
 use super::detail::property_table;
 use super::{Cell, Expected, Promise, Samples, Side, Sweep};
-use crate::report::markdown::{escape, fenced};
+use crate::report::markdown::fenced;
 use crate::text::display_name;
+use crate::text::markdown::escape;
 use crate::text::plain::Style;
 use crate::text::quantity;
 use crate::text::table::Table;

@@ -1,11 +1,13 @@
 //! Text formatting that all reports share: numbers, tables, colours and escaping.
 
 pub(crate) mod columns;
+pub(crate) mod markdown;
 pub(crate) mod plain;
 pub mod printable;
 pub(crate) mod quantity;
 pub(crate) mod shell;
 pub(crate) mod table;
+pub(crate) mod transaction;
 pub(crate) mod wording;
 
 pub(crate) use checker::display_name;

@@ -3,8 +3,8 @@
 use askama::Template;
 use itertools::Itertools as _;
 
-use crate::report::markdown::escape;
 use crate::text::columns::align_columns;
+use crate::text::markdown::escape;
 use crate::text::printable::is_unprintable;
 
 /// A table with names on the left and numbers on the right. Its [`Template`] is the HTML.

@@ -7,21 +7,14 @@
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
 use itertools::Itertools as _;
 
-use crate::counterexample::anomalies::{self, ON_A_TERMINAL, Selection};
-use crate::counterexample::context::KeyContext;
-use crate::counterexample::transaction;
-use crate::run::summary::{Counts, Summary};
 use crate::text::display_name;
-use crate::text::{printable, quantity};
+use crate::text::{printable, quantity, transaction};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
 const ELEMENTS_SHOWN: usize = 6;
 
 /// Largest number of characters of an operation on a log or a lock that are shown.
 const OPERATION_CHARS: usize = 100;
-
-/// Largest number of anomalies that the first sentence of a report names.
-const NAMES_SHOWN: usize = 3;
 
 /// Returns the workload of an operation. It is named like its keyspace, the part of the key before the colon.
 pub(crate) fn workload(operation: &Operation) -> &str {
@@ -89,58 +82,6 @@ pub(crate) fn verdict(verdict: Verdict) -> &'static str {
     }
 }
 
-/// Returns a sentence that explains the verdict of a run.
-pub(crate) fn meaning_of_run(summary: &Summary, findings: &[Finding]) -> String {
-    let meaning = meaning(summary.verdict, findings, &summary.faults)
-        + &extent(findings, &summary.faults, &summary.contexts);
-    match (summary.run.interrupted, summary.verdict) {
-        (false, _) => meaning,
-        (true, Verdict::Invalid) => format!("{meaning} The run was interrupted."),
-        (true, _) => "The run was interrupted. No violation was found up to that point.".to_owned(),
-    }
-}
-
-/// Says after a space where the update of one of the first anomalies is missing, if that is known.
-pub(crate) fn extent(
-    findings: &[Finding],
-    faults: &[FaultWindow],
-    contexts: &[KeyContext],
-) -> String {
-    let shown = Selection::of(findings, faults, ON_A_TERMINAL).shown;
-    let contexts = shown.iter().filter_map(|it| KeyContext::find(contexts, it.anomaly));
-    let worst_first =
-        contexts.sorted_by_key(|it| !it.is_gone_everywhere()).find_map(KeyContext::headline);
-    worst_first.map(|it| format!(" {it}")).unwrap_or_default()
-}
-
-/// Returns a sentence that explains the verdict. If it is invalid, the sentence names the first anomalies.
-pub(crate) fn meaning(verdict: Verdict, findings: &[Finding], faults: &[FaultWindow]) -> String {
-    match (verdict, broken(findings, faults)) {
-        (Verdict::Valid, _)
-            if let Some(http) = findings.iter().find(|it| it.checker == "http-recovery") =>
-        {
-            format!("The HTTP check covers recovery only: {}.", http.summary)
-        }
-        (Verdict::Valid, _) => "All checked properties hold.".to_owned(),
-        (Verdict::Unknown, _) => {
-            "No violation was found, but not everything could be checked.".to_owned()
-        }
-        (Verdict::Invalid, None) => "A property was violated.".to_owned(),
-        (Verdict::Invalid, Some(names)) => format!("A property was violated: {names}."),
-    }
-}
-
-/// Lists the anomalies: `stale read of register:7, lost acknowledged write of register:6 and 8 more`.
-fn broken(findings: &[Finding], faults: &[FaultWindow]) -> Option<String> {
-    let all = Selection::of(findings, faults, usize::MAX).shown;
-    let named = anomalies::names(findings).min(NAMES_SHOWN);
-    let mut parts: Vec<_> = all.iter().take(named).map(|found| anomaly(found.anomaly)).collect();
-    if all.len() > named {
-        parts.push(format!("{} more", quantity::count((all.len() - named) as u64)));
-    }
-    (!parts.is_empty()).then(|| enumerate(&parts))
-}
-
 /// Joins `parts`: `a`, `a and b`, `a, b and c`.
 pub(crate) fn enumerate(parts: &[String]) -> String {
     match parts {
@@ -157,29 +98,6 @@ pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
         Some(key) => format!("{name} of {}", printable::name(key)),
         None => name.to_owned(),
     }
-}
-
-/// Returns the explanation of an anomaly, with the faults that were in force when its last operation began.
-pub(crate) fn because(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
-    let named = |fault: &FaultWindow| {
-        format!(
-            "fault {} ({} {})",
-            fault.name(),
-            display_name::fault(&fault.kind),
-            description(fault)
-        )
-    };
-    let named: Vec<_> = anomalies::in_force(anomaly, faults).map(named).collect();
-    match &named[..] {
-        [] => anomaly.because.clone(),
-        _ => format!("{} Active at that time: {}.", anomaly.because, enumerate(&named)),
-    }
-}
-
-/// Formats the duration of a run, and whether it was interrupted.
-pub(crate) fn lasted(summary: &Summary) -> String {
-    let stopped = if summary.run.interrupted { ", interrupted" } else { "" };
-    quantity::duration(summary.duration_ms) + stopped
 }
 
 /// Counts anomalies that are not shown: `And 8 more stale reads and 1 more lost acknowledged write, in findings.json.`
@@ -248,12 +166,6 @@ pub(crate) fn summary(finding: &Finding) -> String {
 /// Returns the reasons of an unknown finding with their remedies: `Remedy for interrupted: Run again.`
 pub(crate) fn remedies(finding: &Finding) -> String {
     finding.reasons().iter().map(|it| format!("Remedy for {it}: {}", it.remedy())).join(" ")
-}
-
-/// Formats numbers of operations: `8 003 ok, 90 info, 27 fail`.
-pub(crate) fn counts(counts: Counts) -> String {
-    let [ok, info, fail] = [counts.ok, counts.info, counts.fail].map(quantity::count);
-    format!("{ok} ok, {info} info, {fail} fail")
 }
 
 /// Counts faults: `12 faults, 11 with evidence`.
@@ -382,42 +294,6 @@ mod tests {
         for (one, two) in several {
             assert_eq!(plural(one), two);
         }
-    }
-
-    #[test]
-    fn the_first_sentence_names_every_way_in_which_a_run_is_broken() {
-        let anomaly = |name: &str, key: &str| Anomaly {
-            name: name.to_owned(),
-            key: Some(key.to_owned()),
-            witness: vec![],
-            because: String::new(),
-            cycle: Vec::new(),
-        };
-        let finding = |checker: &str, keyspace: Option<&str>, anomalies| Finding {
-            checker: checker.to_owned(),
-            keyspace: keyspace.map(str::to_owned),
-            verdict: Verdict::Invalid,
-            summary: String::new(),
-            anomalies,
-            levels: Vec::new(),
-        };
-        let stale = vec![anomaly("stale read", "r:1"), anomaly("stale read", "r:2")];
-        let findings = [
-            finding("linearizability", Some("r"), stale.clone()),
-            finding("stale-reads", Some("r"), stale),
-            finding("lost-writes", None, vec![anomaly("lost write", "r:2")]),
-        ];
-        let told = |of| meaning(Verdict::Invalid, &findings[of], &[]);
-        assert_eq!(
-            told(0..3),
-            "A property was violated: stale read of r:1, lost write of r:2 and 1 more."
-        );
-        assert_eq!(told(0..1), "A property was violated: stale read of r:1 and 1 more.");
-        assert_eq!(told(2..3), "A property was violated: lost write of r:2.");
-        assert_eq!(told(0..0), "A property was violated.");
-        let [a, b, c] = &findings;
-        assert_eq!(checkers(&[a, b]), "linearizability and stale-reads (r)");
-        assert_eq!(checkers(&[a, c]), "linearizability (r) and lost-writes");
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::nemesis::{self, Rule};
 use super::sample::Window;
 use super::tile::Tile;
 use super::witnesses::Roles;
-use crate::chart::kind_class;
+use crate::faults::kind_class;
 use crate::text::quantity;
 
 /// Rows of an event of the nemesis, and of the margins into which operations from outside the window reach.

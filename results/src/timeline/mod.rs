@@ -25,7 +25,8 @@ pub use self::view::View;
 use self::grid::{Grid, Source};
 use self::sample::{BUDGET, Window};
 use self::witnesses::{Listed, Witnesses};
-use crate::report::render::RenderError;
+use crate::report::files::RenderError;
+use crate::run::phrases;
 use crate::run::summary::Counts;
 use crate::text::plain::shorten;
 use crate::text::{quantity, wording};
@@ -186,7 +187,7 @@ impl<'a> Excerpt<'a> {
         let hidden = range.clone().filter(|at| !self.drawn.contains(at));
         hidden.for_each(|at| counts.add(&operations[at].outcome));
         let (span, counted) = (self.span(&range), quantity::counted(counts.total(), "operation"));
-        let mut text = format!("Left out, {span}: {counted} ({})", wording::counts(counts));
+        let mut text = format!("Left out, {span}: {counted} ({})", phrases::counts(counts));
         let times = self.source.times(&range);
         let is_within = |time: Option<u64>| time.is_some_and(|time| times.contains(&time));
         let faults =

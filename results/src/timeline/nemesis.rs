@@ -3,7 +3,7 @@
 use checker::notes::{Crash, RunNote as _};
 use checker::{FaultWindow, History};
 
-use crate::chart::kind_class;
+use crate::faults::kind_class;
 use crate::text::display_name;
 use crate::text::plain::shorten;
 

@@ -6,8 +6,8 @@ use checker::Operation;
 use itertools::Itertools as _;
 
 use super::witnesses::Roles;
-use crate::counterexample::transaction;
 use crate::text::plain::shorten;
+use crate::text::transaction;
 use crate::text::{quantity, wording};
 
 /// Largest numbers of characters of a label, of a key, and of a line of details. They bound the size of a page.

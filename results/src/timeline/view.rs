@@ -2,7 +2,7 @@
 
 use checker::Operation;
 
-use crate::counterexample::transaction;
+use crate::text::transaction;
 use crate::text::wording;
 
 /// A part of a history. The default is what `timeline.html` shows.

@@ -20,6 +20,8 @@ mod sample;
 #[cfg(test)]
 mod script;
 #[cfg(test)]
+mod signatures;
+#[cfg(test)]
 mod snapshot;
 #[cfg(test)]
 mod stalls;

@@ -104,8 +104,7 @@ fn reads_are_called_unchecked_only_if_every_checker_accepts_stale_ones() {
 
 #[test]
 fn a_run_without_a_workload_calls_nothing_valid() {
-    let mut activity = finding("activity", Verdict::Unknown, vec![]);
-    activity.summary = "no workload ran".to_owned();
+    let activity = Finding::unknown("activity", &checker::Reason::NoWorkload.because("idle"));
     for report in reports("idle", History::from_events(Vec::new()).unwrap(), vec![activity]) {
         assert!(report.contains("No workload ran, so no property was checked."), "{report}");
         assert!(!report.contains("Valid") && !report.contains("NaN"), "{report}");

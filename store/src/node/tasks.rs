@@ -87,6 +87,7 @@ pub(super) fn begin(
     loops.spawn(listen_with(
         peers.transport().clone(),
         peers.reconnect_signal(),
+        peers.turns(),
         nodes,
         asks,
         stop.clone(),

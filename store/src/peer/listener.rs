@@ -131,20 +131,22 @@ pub async fn listen<H: Handler>(
     handler: Arc<H>,
     shutdown: CancellationToken,
 ) {
-    listen_with(Transport::default(), watch::Sender::default(), listener, handler, shutdown).await;
+    let reconnect = watch::Sender::default();
+    listen_with(Transport::default(), reconnect, Arc::default(), listener, handler, shutdown).await;
 }
 
 /// [`listen`] with mutual TLS, if `transport` has it. A change of `reconnect` closes all connections.
 pub(crate) async fn listen_with<H: Handler>(
     transport: Transport,
     reconnect: watch::Sender<()>,
+    turns: Arc<Turns>,
     listener: TcpListener,
     handler: Arc<H>,
     shutdown: CancellationToken,
 ) {
     let lobby = Lobby::new(HANDSHAKES, HELLO);
     let mut connections = JoinSet::new();
-    let (asks, turns) = (TaskTracker::new(), Arc::new(Turns::default()));
+    let asks = TaskTracker::new();
     loop {
         let stream = tokio::select! {
             () = shutdown.cancelled() => break,

@@ -11,6 +11,7 @@ use super::backlog::Fill;
 use super::frame::Hello;
 use super::message::{Answer, Ask};
 use super::traffic::Class;
+use super::turn::Turns;
 use super::vetting::{CheckWelcome, Introduce, IsOutdated, Vetting};
 use super::{CallError, Link, Timing, Transport, Urgency, Waiter};
 use crate::cluster::ring::{NameError, NodeId};
@@ -30,6 +31,8 @@ pub struct Peers {
     timing: Timing,
     vetting: Vetting,
     end: watch::Sender<Option<String>>,
+    /// The connections that the other nodes have opened.
+    turns: Arc<Turns>,
 }
 
 /// A link, and whom it leads to.
@@ -87,6 +90,7 @@ impl Peers {
             timing,
             vetting,
             end,
+            turns: Arc::default(),
         };
         peers.set_epoch(epoch);
         peers.set_members(&config.members)?;
@@ -173,6 +177,16 @@ impl Peers {
     /// The signal of [`Peers::reconnect`], for the listener.
     pub(crate) fn reconnect_signal(&self) -> watch::Sender<()> {
         self.vetting.reconnect.clone()
+    }
+
+    /// The connections of other nodes, for the listener.
+    pub(crate) fn turns(&self) -> Arc<Turns> {
+        self.turns.clone()
+    }
+
+    /// Whether `node` has a connection to this one.
+    pub(crate) fn is_connected_from(&self, node: &NodeId) -> bool {
+        self.turns.is_taken(node.as_str())
     }
 
     /// Makes [`Peers::outdated`] return `why`.

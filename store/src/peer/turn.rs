@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The connections that may be read, one for each node.
 #[derive(Debug, Default)]
-pub(super) struct Turns {
+pub(crate) struct Turns {
     // A blocking lock, held for a lookup, never across an await. The map has at most one entry for
     // each member.
     newest: Mutex<HashMap<Arc<str>, Newest>>,
@@ -47,6 +47,12 @@ impl Turns {
             newest.seat.clone()
         };
         Turn { over, _seat: seat.lock_owned().await }
+    }
+
+    /// Whether a connection of `node` is being read.
+    pub(super) fn is_taken(&self, node: &str) -> bool {
+        let newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        newest.get(node).is_some_and(|it| it.seat.try_lock().is_err())
     }
 }
 

@@ -273,9 +273,11 @@ pub(super) async fn ask(connection: &mut Connection, words: &[&str]) -> std::io:
         other => {
             let told =
                 other.map_or_else(|trouble| trouble.to_string(), |reply| format!("{reply:?}"));
-            let what =
-                format!("{} was answered with: {told}; is the server Redis-compatible?", words[0]);
-            Err(std::io::Error::other(what))
+            Err(std::io::Error::other(format!(
+                "{} was answered with: {told}; is the server Redis-compatible? What it must answer is \
+                 under Clients in docs/reference/targets.md",
+                words[0]
+            )))
         }
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use checker::{
-    Anomaly, Checker, FaultWindow, Finding, History, Operation, Reason, Undecided, Verdict,
+    Anomaly, AnomalyKind, Checker, FaultWindow, Finding, History, Operation, Reason, Undecided,
+    Verdict,
 };
 
 use super::statuses::{self, RATE_LIMITED, ResultClass};
@@ -172,7 +173,7 @@ impl<'a> Analysis<'a> {
             requests().find(|it| it.began >= *since && self.has_failed(endpoint, it));
         let last_failed = requests().find(|it| it.began == *until);
         Anomaly {
-            name: "no progress after healing".to_owned(),
+            name: AnomalyKind::NoProgressAfterHealing.id().to_owned(),
             key: last_failed.and_then(|it| it.key.clone()),
             witness: [served, first_failed, last_failed].into_iter().flatten().cloned().collect(),
             because: format!(

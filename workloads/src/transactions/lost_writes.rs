@@ -11,7 +11,8 @@
 use std::collections::BTreeMap;
 
 use checker::{
-    Anomaly, AwaitedData, Checker, Finding, History, Operation, Reason, Rounds, Value, Verdict,
+    Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Operation, Reason, Rounds, Value,
+    Verdict,
 };
 
 use super::micro_op::{self, Action, MicroOp};
@@ -126,7 +127,7 @@ impl<'h> Key<'h> {
             let reader = read.reader;
             let (writer, write) = self.missed_by(read)?;
             Some(Anomaly {
-                name: "lost acknowledged write".to_owned(),
+                name: AnomalyKind::LostAcknowledgedWrite.id().to_owned(),
                 key: reader.key.clone(),
                 witness: vec![(*writer).clone(), reader.clone()],
                 because: format!(

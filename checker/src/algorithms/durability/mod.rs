@@ -17,6 +17,8 @@
 //! Values can be of any type. Two values are equal if the ledger gives them the same number. Only
 //! nil means that there is no value, so writing a text is never a delete.
 
+use crate::AnomalyKind;
+
 mod agreement;
 mod conflicts;
 mod copies;
@@ -52,4 +54,4 @@ pub(crate) use superseded::decide_superseded;
 pub(crate) use usage::Usage;
 
 /// The anomaly of an acknowledged write that a replica lacks at the end.
-pub(crate) const LOST_WRITE: &str = "lost acknowledged write";
+pub(crate) const LOST_WRITE: &str = AnomalyKind::LostAcknowledgedWrite.id();

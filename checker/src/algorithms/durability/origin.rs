@@ -12,6 +12,7 @@
 //! Verifying Causal Consistency", POPL 2017 (ThinAirRead).
 
 use super::key::{Act, Key, Moment};
+use crate::AnomalyKind;
 use crate::finding::Anomaly;
 use crate::histories::numbering::Numbering;
 use crate::histories::prose::{LabelledOperations, began, end, shorten};
@@ -136,10 +137,10 @@ impl<'k, 'h> Origins<'k, 'h> {
         let failed = || self.key.acts().find(|update| update.written() == Some(value));
         let culprit = future.or_else(failed).map(|update| update.operation());
         let name = match (future, &culprit) {
-            (Some(_), _) => "read from the future",
-            (None, Some(_)) => "aborted read",
-            (None, None) if read.is_coordinated() => "read of a value never written",
-            (None, None) => "value never written",
+            (Some(_), _) => AnomalyKind::ReadFromFuture.id(),
+            (None, Some(_)) => AnomalyKind::AbortedRead.id(),
+            (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten.id(),
+            (None, None) => AnomalyKind::ValueNeverWritten.id(),
         };
         let told = read.operation();
         let cast = LabelledOperations::new(std::iter::once(&told).chain(&culprit));

@@ -13,6 +13,7 @@
 
 use super::graph::Link;
 use super::table::{Table, Txn};
+use crate::AnomalyKind;
 use crate::finding::DependencyKind::{self, Process, ReadWrite, RealTime, WriteRead, WriteWrite};
 use crate::level::{ClientOrder, Isolation, Level};
 
@@ -131,12 +132,12 @@ impl Cycle {
     /// Returns the name of the anomaly: `G-single-realtime`, `G2-item (write skew)`.
     pub(super) fn name(&self) -> String {
         let class = match self.class() {
-            Class::G0 => "G0",
-            Class::G1c => "G1c",
-            Class::Single => "G-single",
-            Class::Nonadjacent => "G-nonadjacent",
-            Class::G2 if self.has_predicate => "G2",
-            Class::G2 => "G2-item",
+            Class::G0 => AnomalyKind::G0.id(),
+            Class::G1c => AnomalyKind::G1c.id(),
+            Class::Single => AnomalyKind::GSingle.id(),
+            Class::Nonadjacent => AnomalyKind::GNonadjacent.id(),
+            Class::G2 if self.has_predicate => AnomalyKind::G2.id(),
+            Class::G2 => AnomalyKind::G2Item.id(),
         };
         let order = match self.forbidden_by().order {
             ClientOrder::Any => "",

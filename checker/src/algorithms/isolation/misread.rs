@@ -1,6 +1,7 @@
 //! Anomalies that show on one key, without a cycle.
 
 use super::table::Txn;
+use crate::AnomalyKind;
 use crate::ledger::Datum;
 use crate::level::{ClientOrder, Isolation, Level};
 
@@ -41,19 +42,21 @@ impl MisreadKind {
     /// Returns the name of the anomaly.
     pub(super) fn name(self) -> &'static str {
         match self {
-            MisreadKind::Garbage => "garbage read",
-            MisreadKind::Duplicate => "duplicate elements",
-            MisreadKind::Internal => "internal read",
-            MisreadKind::Future => "future read",
-            MisreadKind::Reordered => "reordered appends",
-            MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => "incompatible order",
-            MisreadKind::Aborted => "G1a (aborted read)",
-            MisreadKind::DirtyUpdate => "dirty update",
-            MisreadKind::Intermediate => "G1b (intermediate read)",
-            MisreadKind::NonRepeatable => "non-repeatable read",
-            MisreadKind::Phantom => "phantom",
-            MisreadKind::LostUpdate => "lost update",
-            MisreadKind::Stale => "stale read",
+            MisreadKind::Garbage => AnomalyKind::GarbageRead.id(),
+            MisreadKind::Duplicate => AnomalyKind::DuplicateElements.id(),
+            MisreadKind::Internal => AnomalyKind::InternalRead.id(),
+            MisreadKind::Future => AnomalyKind::FutureRead.id(),
+            MisreadKind::Reordered => AnomalyKind::ReorderedAppends.id(),
+            MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => {
+                AnomalyKind::IncompatibleOrder.id()
+            }
+            MisreadKind::Aborted => AnomalyKind::G1a.id(),
+            MisreadKind::DirtyUpdate => AnomalyKind::DirtyUpdate.id(),
+            MisreadKind::Intermediate => AnomalyKind::G1b.id(),
+            MisreadKind::NonRepeatable => AnomalyKind::NonRepeatableRead.id(),
+            MisreadKind::Phantom => AnomalyKind::Phantom.id(),
+            MisreadKind::LostUpdate => AnomalyKind::LostUpdate.id(),
+            MisreadKind::Stale => AnomalyKind::StaleRead.id(),
         }
     }
 

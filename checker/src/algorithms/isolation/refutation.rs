@@ -10,6 +10,7 @@ use super::graph::{Graph, Link};
 use super::proof::{self, Fact};
 use super::schedule::{self, Schedule};
 use super::table::{Table, Txn};
+use crate::AnomalyKind;
 use crate::level::{Isolation, Level};
 use crate::search::Budget;
 use crate::shrink;
@@ -50,7 +51,7 @@ impl Refutation {
         let cases = proof::cases(&part, level, effort).unwrap_or_default();
         let name = match &cases[..] {
             [cycle] => Cycle::of(&part, cycle.iter().map(|fact| fact.link).collect()).name(),
-            _ => "no version order".to_owned(),
+            _ => AnomalyKind::NoVersionOrder.id().to_owned(),
         };
         Refutation { level, txns, cases, name }
     }

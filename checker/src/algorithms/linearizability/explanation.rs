@@ -7,6 +7,7 @@
 //! The result is small enough to recognise a named anomaly ([`Explained::named`]). A witness
 //! without a name comes with a report of how far its best order gets.
 
+use crate::AnomalyKind;
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, enumerate};
 use crate::ledger::{Entry, Ledger};
@@ -176,5 +177,5 @@ fn unnamed<M: Model>(
         stop.unwrap_or_default(),
         if minimal { " Leave out any one of them, and an order exists." } else { "" },
     );
-    witness.anomaly("not linearizable", &sentence)
+    witness.anomaly(AnomalyKind::NotLinearizable.id(), &sentence)
 }

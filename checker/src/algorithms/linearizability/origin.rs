@@ -10,6 +10,7 @@
 
 use hashbrown::HashMap;
 
+use crate::AnomalyKind;
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, began, end, shorten};
 use crate::ledger::{Datum, Entry, Ledger};
@@ -67,12 +68,12 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
     let others = || writers(ledger, entries, value).filter(|number| *number != read);
     let future = others().find(|number| !ledger.was_declined(ledger.entry(*number)));
     let (name, culprit) = match (future, others().next()) {
-        (Some(writer), _) => ("read from the future", Some(writer)),
-        (None, Some(writer)) => ("aborted read", Some(writer)),
+        (Some(writer), _) => (AnomalyKind::ReadFromFuture.id(), Some(writer)),
+        (None, Some(writer)) => (AnomalyKind::AbortedRead.id(), Some(writer)),
         (None, None) if *ledger.function(ledger.entry(read)) == crate::Function::Cas => {
-            ("cas of a value never written", None)
+            (AnomalyKind::CasOfValueNeverWritten.id(), None)
         }
-        (None, None) => ("read of a value never written", None),
+        (None, None) => (AnomalyKind::ReadOfValueNeverWritten.id(), None),
     };
     let read = ledger.operation(read);
     let culprit = culprit.map(|number| ledger.operation(number));

@@ -12,6 +12,7 @@
 //! Source: Jepsen's `set-full` (stale, lost); Bouajjani et al., ICALP 2015, §4 (bad patterns);
 //! Sovran et al., "Walter", SOSP 2011 (long fork) for the last.
 
+use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::Anomaly;
 use crate::histories::prose::LabelledOperations;
@@ -80,7 +81,7 @@ fn stale<'h>(
                     add = cast.label(add),
                     read = cast.label(sight.read),
                 );
-                return Some(("stale read", vec![add, sight.read], sentence));
+                return Some((AnomalyKind::StaleRead.id(), vec![add, sight.read], sentence));
             }
         }
     }
@@ -104,7 +105,11 @@ fn inverted<'h>(
                         new = cast.label(new.read),
                         old = cast.label(old.read),
                     );
-                    return Some(("new-old inversion", vec![add, new.read, old.read], sentence));
+                    return Some((
+                        AnomalyKind::NewOldInversion.id(),
+                        vec![add, new.read, old.read],
+                        sentence,
+                    ));
                 }
             }
         }
@@ -129,7 +134,11 @@ fn reordered<'h>(
                     cast.before(early, late),
                     cast.label(sight.read),
                 );
-                return Some(("reordered adds", vec![early, late, sight.read], sentence));
+                return Some((
+                    AnomalyKind::ReorderedAdds.id(),
+                    vec![early, late, sight.read],
+                    sentence,
+                ));
             }
         }
     }
@@ -156,7 +165,7 @@ fn incomparable<'h>(
                 y_add = cast.label(y_add),
             );
             let members = vec![*x_add, *y_add, one.read, two.read];
-            return Some(("incomparable reads", members, sentence));
+            return Some((AnomalyKind::IncomparableReads.id(), members, sentence));
         }
     }
     None

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashSet;
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Key, Origins};
 use crate::algorithms::service::sides::{ASKED_MIN, Duty, Side, Sides};
 use crate::finding::Anomaly;
@@ -39,7 +40,7 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
         answered(asked),
         count(asked.len(), "operation"),
     );
-    let name = "answer without a majority".to_owned();
+    let name = AnomalyKind::AnswerWithoutMajority.id().to_owned();
     Some(Anomaly {
         name,
         key: first.key.clone(),
@@ -112,7 +113,7 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
             count(self.asked.len(), "operation"),
             answered(&self.asked),
         );
-        let name = "no answer where one is owed".to_owned();
+        let name = AnomalyKind::AvailabilityViolation.id().to_owned();
         Some(Anomaly {
             name,
             key: first.key.clone(),

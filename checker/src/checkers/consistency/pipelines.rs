@@ -8,6 +8,7 @@ mod observations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::pipeline::{self, READ_KEY};
@@ -154,7 +155,7 @@ fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>,
             let because = format!(
                 "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
             );
-            return Err(anomaly("wrong pipelined reply", &[pipeline], because));
+            return Err(anomaly(AnomalyKind::WrongPipelinedReply.id(), &[pipeline], because));
         }
     }
     Ok(Some(map.get(READ_KEY)))
@@ -165,7 +166,7 @@ fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
     let because = format!(
         "Every command was acknowledged, and they leave {left} in {READ_KEY}. In the end {node} holds something else."
     );
-    anomaly("lost acknowledged write", &[pipeline, read], because)
+    anomaly(AnomalyKind::LostAcknowledgedWrite.id(), &[pipeline, read], because)
 }
 
 fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {

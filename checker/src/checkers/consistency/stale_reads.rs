@@ -22,6 +22,7 @@
 
 use hashbrown::HashMap;
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Key, Origins, Overwrites, RequiredWrites, Role, Usage};
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, count, ms, shorten};
@@ -206,7 +207,7 @@ impl<'h> Stale<'h> {
             format!("; and no update that may have happened had read {value} by then")
         };
         Anomaly {
-            name: "stale read".to_owned(),
+            name: AnomalyKind::StaleRead.id().to_owned(),
             key: read.key.clone(),
             witness: cast.witness(),
             because: format!(

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use rayon::prelude::*;
 
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
@@ -216,7 +217,7 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
         |older| format!("the value of {}", cast.label(older)),
     );
     Anomaly {
-        name: "stale read".to_owned(),
+        name: AnomalyKind::StaleRead.id().to_owned(),
         key: read.key.clone(),
         because: format!(
             "{} Then {} returned {value}, although {} began after that had taken effect, and {}: \

@@ -12,6 +12,7 @@
 //!
 //! Source: Vogels, "Eventually Consistent", 2009; DeCandia et al., "Dynamo", SOSP 2007, §4.7.
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Act, Agreement, Copies, Decision, Equality, Key, agree, obligations,
 };
@@ -150,7 +151,7 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
     let cast = LabelledOperations::new([&first, &other]);
     let held: Vec<String> = copies.held.iter().map(|copy| holding(&copy.operation())).collect();
     Some(Anomaly {
-        name: "divergent replicas".to_owned(),
+        name: AnomalyKind::DivergentReplicas.id().to_owned(),
         key: first.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -17,6 +17,7 @@
 
 use hashbrown::HashSet;
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Copies, Key, Origins, Usage};
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, count, shorten};
@@ -127,7 +128,7 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
     let cast = LabelledOperations::new([&write, &by, &read]);
     let (value, newer) = (shorten(&write.argument), shorten(&by.argument));
     Anomaly {
-        name: "false sibling".to_owned(),
+        name: AnomalyKind::FalseSibling.id().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -13,6 +13,7 @@
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4; Riak's and Cassandra's names for it
 //! (resurrection, zombies).
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Act, Conflicts, Decision, Key, Removals, Return, Usage, obligations, takes_away,
 };
@@ -145,7 +146,7 @@ fn explain(found: &Return<'_>) -> Anomaly {
         format!("{}{held}", cast.before(&write, &removal))
     };
     Anomaly {
-        name: "resurrection".to_owned(),
+        name: AnomalyKind::Resurrection.id().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

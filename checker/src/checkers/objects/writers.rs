@@ -4,6 +4,7 @@ use hashbrown::HashMap;
 
 use super::values::show;
 use super::{Decided, Report};
+use crate::AnomalyKind;
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::verdict::reason::Reason;
 
@@ -49,16 +50,16 @@ impl<'h> Writers<'h> {
         let ledger = report.ledger;
         let however = |read: &str| format!("Then {read} returned {}. However", show(ledger, value));
         match self.of(value) {
-            None => report.add("read of a value never written", [read], |[read]| {
+            None => report.add(AnomalyKind::ReadOfValueNeverWritten.id(), [read], |[read]| {
                 format!("{} no operation wrote that", however(read))
             }),
             Some(write) if !write.may_have_happened() => {
-                report.add("aborted read", [read, write], |[read, write]| {
+                report.add(AnomalyKind::AbortedRead.id(), [read, write], |[read, write]| {
                     format!("{} its writer {write} failed", however(read))
                 });
             }
             Some(write) if read.completed < write.invoked && ledger.has_real_time() => {
-                report.add("read from the future", [read, write], |[read, write]| {
+                report.add(AnomalyKind::ReadFromFuture.id(), [read, write], |[read, write]| {
                     format!("{} its writer {write} began only afterwards", however(read))
                 });
             }

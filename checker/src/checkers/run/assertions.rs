@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
@@ -29,7 +30,7 @@ impl Checker for Assertions {
             passed = passed.max(note.passed);
             for (message, text) in note.failed {
                 anomalies.entry(message).or_insert_with_key(|message| Anomaly {
-                    name: "failed assertion".to_owned(),
+                    name: AnomalyKind::FailedAssertion.id().to_owned(),
                     key: Some(message.clone()),
                     witness: Vec::new(),
                     because: format!("On {}, {text}", note.node),

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
@@ -69,7 +70,7 @@ fn anomaly(run: &Operation) -> Anomaly {
     let name = program(run);
     let said = run.error.as_deref().unwrap_or("no output");
     Anomaly {
-        name: "failed test command".to_owned(),
+        name: AnomalyKind::FailedTestCommand.id().to_owned(),
         key: Some(name.to_owned()),
         witness: vec![run.clone()],
         because: format!("The program {name} ended with {said}"),

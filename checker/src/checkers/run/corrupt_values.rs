@@ -7,6 +7,7 @@
 //! info corrupt-value {"node":"n2","operation":"read","key":"register:7","error":"CORRUPT_VALUE …"}
 //! ```
 
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
@@ -68,7 +69,7 @@ fn of_probe(note: &CorruptValue) -> Anomaly {
 fn anomaly(function: &str, key: Option<&str>, node: &str, error: &str) -> Anomaly {
     let report = error.trim_start_matches(CorruptValues::ERROR_PREFIX);
     Anomaly {
-        name: "corrupt value".to_owned(),
+        name: AnomalyKind::CorruptValue.id().to_owned(),
         key: key.map(str::to_owned),
         witness: Vec::new(),
         because: format!(

@@ -7,15 +7,12 @@
 //! info crash {"node":"n2","status":"exited with code 101","cause":"…","last words":"…"}
 //! ```
 
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::{Crash, RunNote as _};
-
-const BEFORE_STATUS: &str = " s into the run it ";
-const BEFORE_CAUSE: &str = ". Cause: ";
-const BEFORE_OUTPUT: &str = ". Its last output was: ";
-const SOURCE_EXTENSIONS: [&str; 9] = ["c", "cc", "cpp", "h", "hpp", "go", "rs", "java", "zig"];
+use crate::verdict::crash_cause::CrashCause;
 
 /// Checks that no node ended by itself.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,21 +21,12 @@ pub struct Crashes;
 impl Crashes {
     /// Returns the cause that the explanation of a crash names.
     pub fn cause_in(because: &str) -> Option<&str> {
-        Some(because.split_once(BEFORE_OUTPUT)?.0.split_once(BEFORE_CAUSE)?.1)
+        CrashCause::from_explanation(because)?.message
     }
 
     /// Returns a text that is the same for crashes with the same cause, or `None` if `because` explains no crash.
     pub fn signature(because: &str) -> Option<String> {
-        let (exit, output) = because.split_once(BEFORE_STATUS)?.1.split_once(BEFORE_OUTPUT)?;
-        // The log may end with an error that the node survived, so the status counts too.
-        let status = exit.split(|it: char| !it.is_ascii_digit()).find(|it| !it.is_empty());
-        let message = match Self::cause_in(because) {
-            Some(cause) => cause,
-            // Only a process that ends itself has a chance to say why.
-            None if exit.contains("(SIG") && !exit.contains("(SIGABRT)") => "",
-            None => output.rsplit(" / ").next().unwrap_or(output),
-        };
-        Some(status.into_iter().chain(constant_words(message)).collect::<Vec<_>>().join(" "))
+        CrashCause::from_explanation(because).map(CrashCause::words)
     }
 
     /// Returns when the crash happened that `anomaly` reports, in nanoseconds since the run began.
@@ -75,33 +63,12 @@ fn crashes(history: &History) -> impl Iterator<Item = (u64, Anomaly)> {
 }
 
 fn anomaly(crash: &Crash, time: u64) -> Anomaly {
-    let cause = crash.cause.as_ref().map(|it| BEFORE_CAUSE.to_owned() + it.trim_end_matches('.'));
-    let because = format!(
-        "Node {} stopped unexpectedly: {:.3}{BEFORE_STATUS}{}{}{BEFORE_OUTPUT}{}",
-        crash.node,
-        time as f64 / 1e9,
-        crash.status,
-        cause.unwrap_or_default(),
-        crash.last_output,
-    );
+    let because = CrashCause::of(crash).explain(&crash.node, time);
     Anomaly {
-        name: "node crash".to_owned(),
+        name: AnomalyKind::NodeCrash.id().to_owned(),
         key: None,
         witness: Vec::new(),
         because,
         cycle: Vec::new(),
     }
-}
-
-/// Returns the words of `message` without directories, and without numbers other than lines of source code.
-fn constant_words(message: &str) -> impl Iterator<Item = &str> {
-    let words = message.split(|it: char| !it.is_alphanumeric() && !"_.:/-".contains(it));
-    let mut previous = "";
-    words.filter_map(|it| it.rsplit('/').next()).filter(|it| !it.is_empty()).filter(move |word| {
-        let extension = word.split_once(':').and_then(|it| it.0.rsplit_once('.'));
-        let is_location = extension.is_some_and(|it| SOURCE_EXTENSIONS.contains(&it.1));
-        let is_python_line = previous == "line" && message.contains(&format!("\", line {word},"));
-        previous = *word;
-        is_location || is_python_line || !word.contains(|it: char| it.is_ascii_digit())
-    })
 }

@@ -7,6 +7,7 @@
 //! info election-timeout {"majority":["n2","n3"],"leaders":[],"since ms":4100,"for ms":10250}
 //! ```
 
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
@@ -32,12 +33,18 @@ impl Checker for Elections {
 
 fn anomaly(note: &ElectionTimeout) -> Anomaly {
     let (name, claims) = if note.leaders.is_empty() {
-        ("no leader elected", "none of them claimed to lead".to_owned())
+        (AnomalyKind::NoLeaderElected.id(), "none of them claimed to lead".to_owned())
     } else if note.have_leaders_changed {
         let last = note.leaders.join(" and ");
-        ("two leaders", format!("it had changing rivals (last {last}) and no single leader"))
+        (
+            AnomalyKind::TwoLeaders.id(),
+            format!("it had changing rivals (last {last}) and no single leader"),
+        )
     } else {
-        ("two leaders", format!("{} each claimed to lead", note.leaders.join(" and ")))
+        (
+            AnomalyKind::TwoLeaders.id(),
+            format!("{} each claimed to lead", note.leaders.join(" and ")),
+        )
     };
     let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
     Anomaly {

@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::starvation::stalled;
+use crate::AnomalyKind;
 use crate::algorithms::durability::Act;
 use crate::algorithms::service::{asked, last_heal};
 use crate::event::Function;
@@ -100,7 +101,7 @@ impl Liveness {
         let label = cast.label(&told);
         let why = told.error.as_deref().map(|error| format!(" ({error})")).unwrap_or_default();
         Anomaly {
-            name: "no progress after healing".to_owned(),
+            name: AnomalyKind::NoProgressAfterHealing.id().to_owned(),
             key: told.key.clone(),
             witness: cast.witness(),
             because: format!(

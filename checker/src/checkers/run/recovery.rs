@@ -18,6 +18,7 @@
 use std::time::Duration;
 
 use super::starvation::{has_discounted_stalls, stalled};
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
 use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, StarvedDeadline, Unserved};
@@ -97,7 +98,7 @@ fn after_crash_state(history: &History) -> Finding {
             finding(Verdict::Valid, &format!("the corruption was detected: {error}"))
         }
         Some(error) => finding(Verdict::Invalid, &error).with_anomalies(vec![Anomaly {
-            name: "failed recovery".to_owned(),
+            name: AnomalyKind::FailedRecovery.id().to_owned(),
             key: None,
             witness: Vec::new(),
             because: error,
@@ -112,7 +113,7 @@ fn restless(note: &Quiesce) -> Anomaly {
         note.because.as_deref().unwrap_or("unknown")
     );
     Anomaly {
-        name: "never at rest".to_owned(),
+        name: AnomalyKind::ConvergenceTimeout.id().to_owned(),
         key: None,
         witness: Vec::new(),
         because,
@@ -124,7 +125,7 @@ fn unserved(Unserved { node, operation, key, error }: Unserved) -> Anomaly {
     let because =
         format!("The cluster was quiescent, but every {operation} through {node} failed: {error}");
     Anomaly {
-        name: "lasting refusal".to_owned(),
+        name: AnomalyKind::PostRecoveryOutage.id().to_owned(),
         key: Some(key),
         witness: Vec::new(),
         because,

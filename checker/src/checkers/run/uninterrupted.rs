@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::Act;
 use crate::algorithms::service::{NO_TIMES, Outage, asked_by_load};
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
@@ -78,7 +79,7 @@ impl Uninterrupted {
             cast.label(&first),
             ms(self.limit),
         );
-        let (name, key) = ("outage".to_owned(), first.key.clone());
+        let (name, key) = (AnomalyKind::Outage.id().to_owned(), first.key.clone());
         let anomaly = Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() };
         (Verdict::Invalid, summary, vec![anomaly])
     }

@@ -117,6 +117,17 @@ impl Finding {
         Finding { verdict: self.verdict.max(Verdict::Unknown), summary, ..self }
     }
 
+    /// Returns an unknown finding if this one is unknown, or left something undecided beside its violations. A key
+    /// was decided even if its initial value had to be assumed.
+    #[doc(hidden)]
+    pub fn undecided_part(&self) -> Option<Finding> {
+        let reasons = self.reasons();
+        let why = Undecided::from_summary(&self.summary);
+        let is_undecided = self.verdict == Verdict::Unknown
+            || reasons.iter().any(|it| *it != Reason::InitialValue);
+        is_undecided.then(|| self.clone().into_unknown(&why).at_best_unknown(reasons))
+    }
+
     /// Returns why the finding is unknown, or why some keys of an invalid one are. An unknown finding has at least
     /// one reason, and a valid one has none.
     pub fn reasons(&self) -> Vec<Reason> {

@@ -191,7 +191,7 @@ fn error_line(output: &str) -> Option<&str> {
 /// Turns a failure without any fault into a usage error.
 fn require_success(outcome: Outcome) -> Result<()> {
     let Some(Symptom { summary, detail, .. }) = outcome else { return Ok(()) };
-    let detail = if detail.contains('\n') { format!("\n{detail}") } else { String::new() };
+    let detail = if detail.lines().count() > 1 { format!("\n{detail}") } else { String::new() };
     Err(UsageError(format!("without any crash, {summary}{detail}")).into())
 }
 

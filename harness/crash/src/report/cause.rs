@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
+use results::Style;
 use results::known::{CauseSuggestion, KnownFailure};
 use results::printable::one_line;
-use results::{Style, write_report};
 use sandbox::disk::recording::CallStack;
 use serde::Serialize;
 
+use crate::SavedCause;
 use crate::Symptom;
 
 const OTHER_SYMPTOMS_MAX: usize = 3;
@@ -156,8 +157,8 @@ impl Cause {
         }
     }
 
-    pub(crate) fn write_text(&self) -> Result<()> {
-        Ok(write_report(&self.directory.join("cause.txt"), self.text(Style::PLAIN).as_bytes())?)
+    pub(crate) fn save(&self) -> Result<()> {
+        SavedCause::write(&self.directory, &self.text(Style::PLAIN), self.heading(), &self.symptom)
     }
 
     pub(crate) fn heading(&self) -> String {

@@ -219,7 +219,7 @@ impl Report {
         self.verdict = Some(self.verdict());
         self.known = self.known();
         for cause in self.causes.iter().filter(|it| it.directory.exists()) {
-            cause.write_text()?;
+            cause.save()?;
         }
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
         write_report(&directory.join("junit.xml"), junit.as_bytes())?;

@@ -1,15 +1,19 @@
-//! The cause of a saved state, as `cause.txt` describes it in all releases.
+//! The cause of a saved state: as a report in `cause.txt`, and as data in `cause.json`.
 
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use checker::{Anomaly, Finding, Undecided, Verdict};
+use anyhow::Result;
+use checker::{Anomaly, AnomalyKind, Finding, Undecided, Verdict};
 use itertools::Itertools as _;
+use results::write_report;
+use serde::{Deserialize, Serialize};
 
 use crate::{Outcome, Symptom, SymptomKind};
 
 pub(super) const FILE: &str = "cause.txt";
+pub(super) const FIELDS_FILE: &str = "cause.json";
 const BYTES_MAX: u64 = 1 << 20;
 
 /// Why a saved state has failed.
@@ -17,29 +21,53 @@ const BYTES_MAX: u64 = 1 << 20;
 pub struct SavedCause {
     /// The heading, the crash point, the losses and the result.
     pub text: String,
+    fields: Fields,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Fields {
+    heading: String,
+    result: String,
+}
+
+impl Fields {
+    /// Parses the report of an earlier release, which wrote no other file.
+    fn from_report(text: &str) -> Fields {
+        let heading = text.lines().next().and_then(|it| Some(it.split_once(": ")?.1));
+        let row = text.split_once("\n  Result").map(|(_, rest)| {
+            rest.lines().take_while(|it| it.starts_with("   ")).map(str::trim).join(" ")
+        });
+        Fields {
+            heading: heading.unwrap_or(AnomalyKind::FailedRecovery.id()).to_owned(),
+            result: row.unwrap_or_else(|| "the state failed its check".to_owned()),
+        }
+    }
 }
 
 impl SavedCause {
-    /// Reads the cause in `directory`. A state can be checked without it.
-    pub fn read(directory: &Path) -> SavedCause {
-        let mut text = String::new();
-        let _ = File::open(directory.join(FILE))
-            .and_then(|it| it.take(BYTES_MAX).read_to_string(&mut text));
-        // The command names a path that may be gone.
-        SavedCause { text: text.lines().take_while(|it| !it.starts_with("  Repeat ")).join("\n") }
+    pub(crate) fn write(directory: &Path, text: &str, heading: String, result: &str) -> Result<()> {
+        let fields = Fields { heading, result: result.to_owned() };
+        write_report(&directory.join(FIELDS_FILE), &serde_json::to_vec(&fields)?)?;
+        Ok(write_report(&directory.join(FILE), text.as_bytes())?)
     }
 
-    fn heading(&self) -> &str {
-        let first = self.text.lines().next().and_then(|it| it.split_once(": "));
-        first.map_or("failed recovery", |(_, heading)| heading)
+    /// Reads the cause in `directory`. A state can be checked without it.
+    pub fn read(directory: &Path) -> SavedCause {
+        let [text, fields] = [FILE, FIELDS_FILE].map(|name| {
+            let mut text = String::new();
+            let _ = File::open(directory.join(name))
+                .and_then(|it| it.take(BYTES_MAX).read_to_string(&mut text));
+            text
+        });
+        // The command names a path that may be gone.
+        let text = text.lines().take_while(|it| !it.starts_with("  Repeat ")).join("\n");
+        let fields = serde_json::from_str(&fields).unwrap_or_else(|_| Fields::from_report(&text));
+        SavedCause { text, fields }
     }
 
     /// Returns how the state failed when it was saved.
     pub fn symptom(&self) -> Symptom {
-        let row = self.text.split_once("\n  Result").map(|(_, rest)| {
-            rest.lines().take_while(|it| it.starts_with("   ")).map(str::trim).join(" ")
-        });
-        let summary = row.unwrap_or_else(|| "the state failed its check".to_owned());
+        let summary = self.fields.result.clone();
         Symptom {
             kind: SymptomKind::Violation,
             summary,
@@ -64,7 +92,7 @@ impl SavedCause {
             }
         };
         let anomaly = (verdict == Verdict::Invalid).then(|| Anomaly {
-            name: self.heading().to_owned(),
+            name: self.fields.heading.clone(),
             key: None,
             witness: Vec::new(),
             because: summary.clone(),

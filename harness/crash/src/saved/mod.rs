@@ -105,6 +105,7 @@ impl SavedState {
         }
         bundle.add_text(FILE, serde_json::to_string(&portable)?);
         bundle.add_report(cause::FILE);
+        bundle.add_report(cause::FIELDS_FILE);
         bundle.add_report("check.log");
         bundle.add_data(ACKNOWLEDGED);
         bundle.add_data(DATA);

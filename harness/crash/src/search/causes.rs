@@ -258,7 +258,7 @@ impl Trial<'_> {
         let _ = std::fs::remove_dir_all(&cause.directory);
         state.files.write_to(&cause.directory.join(DATA))?;
         state.run.write_trace(&cause.directory.join("trace.txt"))?;
-        cause.write_text()?;
+        cause.save()?;
         SavedState::write(
             &cause.directory,
             self.subject,

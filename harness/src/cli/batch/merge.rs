@@ -8,12 +8,17 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 
 use crate::cli::result::{ResultOptions, conclusion_code};
-use crate::cli::{Failure, default_runs, github, text_file, without_repeated_causes};
+use crate::cli::withhold::protect_results;
+use crate::cli::{
+    Failure, command_name, default_runs, github, print_error, text_file, without_repeated_causes,
+};
 use crate::trials::batch::{Record, claim, fail_if_not_checked, records};
+use crate::trials::explore::Parts;
 use crate::trials::home;
 
 const EXAMPLES: &str = "\
 If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.
+Explorations of the same suites are united in explore/, from which `schism explore --resume` continues.
 
 Example:
   schism run smoke --seeds 20 --shard 1/2 --results shards/1
@@ -38,11 +43,19 @@ pub(crate) struct MergeArguments {
 /// Joins all records in the directories, and prints the result.
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut whole = Record { merged: true, ..Record::default() };
-    for part in arguments.directories.iter().flat_map(|directory| parts(directory)) {
-        whole.join(part.unwrap_or_else(|error| {
-            let why = format!("Not merged: {}.", without_repeated_causes(&error));
-            Record { unread: vec![why], ..Record::default() }
-        }));
+    let mut explorations = Parts::default();
+    for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
+        let beside = file
+            .iter()
+            .filter_map(|it| it.parent())
+            .flat_map(|it| explorations.add(&Path::new(".").join(it)));
+        let errors: Vec<_> = beside.map(Err).collect();
+        for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
+            whole.join(part.unwrap_or_else(|error| {
+                let why = format!("Not merged: {}.", without_repeated_causes(&error));
+                Record { unread: vec![why], ..Record::default() }
+            }));
+        }
     }
     if whole.calls.is_empty() {
         return Err(Failure::usage(anyhow!(
@@ -51,24 +64,42 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         )));
     }
     let options = &arguments.result;
-    if options.fail_on_not_checked {
-        whole.calls.iter_mut().flat_map(|call| &mut call.runs).for_each(fail_if_not_checked);
-    }
     let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
     let _lock = claim(&directory).map_err(Failure::usage)?;
+    match explorations.unite(&directory, &command_name()) {
+        Ok(united) => united.into_iter().for_each(|it| whole.add_exploration(it)),
+        Err(error) => {
+            whole.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
+        }
+    }
+    for home in whole.explorations.iter().map(|it| &it.home) {
+        protect_results(home, &default_runs(), options.include_secrets)?;
+    }
+    if options.fail_on_not_checked {
+        let united = whole.explorations.iter_mut().flat_map(|it| &mut it.cases);
+        whole
+            .calls
+            .iter_mut()
+            .flat_map(|call| &mut call.runs)
+            .chain(united)
+            .for_each(fail_if_not_checked);
+    }
     whole.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {
         results::mark_as_latest(&directory).map_err(Failure::harness)?;
     }
     let report = whole.report();
     let code = conclusion_code(report.conclusion);
+    for united in &whole.explorations {
+        print_error(&format!("Exploration  {}", united.home.join("report.html").display()));
+    }
     github::publish_result(&report);
     report.runs.iter().for_each(|run| options.output().run_ended(run));
     options.output().conclude(&whole, &report, Some(&directory), code).map(|()| code)
 }
 
-/// Reads each record in and below `directory`. If there is none, that is the one error.
-fn parts(directory: &Path) -> Vec<Result<Record>> {
+/// Returns the records in and below `directory`. If there is none, that is the one error.
+fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     let found = records(directory).and_then(|files| {
         let (shown, name) = (directory.display(), Record::FILE);
         ensure!(
@@ -77,10 +108,7 @@ fn parts(directory: &Path) -> Vec<Result<Record>> {
         );
         Ok(files)
     });
-    found.map_or_else(
-        |error| vec![Err(error)],
-        |files| files.iter().map(|file| read(file)).collect(),
-    )
+    found.map_or_else(|error| vec![Err(error)], |files| files.into_iter().map(Ok).collect())
 }
 
 fn read(file: &Path) -> Result<Record> {

@@ -8,12 +8,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
+use results::batch::Run;
 
 pub(super) use self::merge::{MergeArguments, merge};
 use super::execution::Execution;
 use super::input::seed;
 use super::result::{Output, Reporter};
 use super::run_options::RunOptions;
+use super::snapshot::SnapshotDirectory;
 use super::{Failure, command_name, github, ground, print_error};
 use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
 use crate::trials::{Seeds, home};
@@ -30,6 +32,9 @@ pub(super) struct BatchArguments {
     /// Stop at the first run that is invalid, or in which the harness fails
     #[arg(long)]
     fail_fast: bool,
+    /// Repeat a run up to this often while it is unknown because of the test or the machine; it is listed as flaky
+    #[arg(long, value_name = "COUNT")]
+    retries: Option<u8>,
     /// Which run directories to keep [default: failed]
     #[arg(long, value_enum)]
     keep: Option<Keep>,
@@ -39,9 +44,13 @@ pub(super) struct BatchArguments {
 pub(super) fn run(
     arguments: &RunOptions,
     options: &BatchArguments,
+    snapshots: Option<SnapshotDirectory<'_>>,
     output: Output,
     reporter: &mut Reporter,
 ) -> Result<(), Failure> {
+    if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
+        return Err(Failure::usage(anyhow!("a directory of snapshots needs --seeds or --seed")));
+    }
     let suites = members(arguments)?;
     let selection = selection(arguments, options, &suites)?;
     let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
@@ -54,13 +63,28 @@ pub(super) fn run(
         executor.jobs = Some(1);
     }
     let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
-    let batch = Batch { suites, selection, directory, executor, fail_fast, keep };
+    let retries = options.retries.unwrap_or(0);
+    executor.measures_load = retries > 0;
+    let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let ended = Cell::new(0);
-    let result = batch.execute(&mut reporter.recorder, &|event| {
+    let review = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
+    let result = batch.execute(&mut reporter.recorder, &review, &|event| {
         print_progress(&batch, &event, &ended);
         output.event(&batch, &event);
     });
-    result.map_err(Failure::harness)
+    result.map_err(Failure::harness)?;
+    let Selection { suites, seeds, shard, .. } = &batch.selection;
+    if let Some(snapshots) =
+        snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
+    {
+        for suite in suites {
+            snapshots
+                .leftover_runs(suite, seeds.iter())?
+                .into_iter()
+                .for_each(|run| reporter.add(run));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the directory of `--results`, or claims a new one below `runs`.
@@ -76,7 +100,7 @@ fn directory(recorder: &mut Recorder, runs: &Path) -> anyhow::Result<PathBuf> {
 
 /// Prints what the batch will do, and then a line for each run that ends.
 fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
-    let Selection { suites, seeds, shard } = &batch.selection;
+    let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
         Event::Started(runs) => {
             let shard =
@@ -118,6 +142,7 @@ fn selection(
         suites: suites.keys().cloned().collect(),
         seeds,
         shard: shard.unwrap_or(Shard::WHOLE),
+        variables: arguments.variables.values(),
     };
     selection.validate().map_err(Failure::usage)?;
     Ok(selection)
@@ -154,7 +179,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
 fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     ground::check(&suite, arguments.tier)?;
-    let quoted = results::shell_word(source);
+    let quoted = results::shell_word(source) + &arguments.variables.words();
     let healthy = if arguments.healthy { " --control" } else { "" };
     let (tier, judge) = (arguments.tier.words(), arguments.judge.words());
     let record = if arguments.record { " --record" } else { "" };

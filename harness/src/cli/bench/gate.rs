@@ -73,6 +73,24 @@ impl GateArguments {
         );
         Ok(())
     }
+
+    fn tolerances(&self) -> &[Tolerance] {
+        if self.tolerance.is_empty() { &[Tolerance::DEFAULT] } else { &self.tolerance }
+    }
+
+    fn warn_of_short_rounds(&self, benchmark: &Benchmark) {
+        let rates = benchmark.rates.iter().filter_map(|it| match it {
+            Pace::Rate(rate) => Some(*rate),
+            Pace::ClosedLoop | Pace::Ramp => None,
+        });
+        // Faults and a spike determine the length of a round.
+        let is_plain = self.baseline.is_some() && !benchmark.has_periods();
+        let Some(rate) = rates.min().filter(|_| is_plain) else { return };
+        let operations = (f64::from(rate) * benchmark.duration.as_secs_f64()) as u64;
+        for warning in self.tolerances().iter().filter_map(|it| it.lack_of_samples(operations)) {
+            print_error(&format!("warning: {warning}"));
+        }
+    }
 }
 
 /// Runs all rounds, writes the reports, and prints the result.
@@ -83,6 +101,7 @@ pub(super) fn run(
 ) -> Result<u8, Failure> {
     let options = &arguments.gate;
     options.check(&prepared.benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
+    options.warn_of_short_rounds(&prepared.benchmark);
     let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs.join(&prepared.info.suite))?;
@@ -192,9 +211,7 @@ fn forwarded_options() -> Result<Vec<OsString>> {
 }
 
 fn judge(rounds: &Rounds<'_>, options: &GateArguments, info: RunInfo) -> Gate {
-    let tolerances =
-        if options.tolerance.is_empty() { &[Tolerance::DEFAULT][..] } else { &options.tolerance };
-    let (metrics, checks) = rounds.judge(tolerances);
+    let (metrics, checks) = rounds.judge(options.tolerances());
     let tier = rounds.candidate[0].run.tier.clone();
     let mut gate = Gate::new(RunInfo { tier, ..info }, rounds.candidate.len(), checks);
     gate.metrics = metrics;

@@ -20,7 +20,7 @@ use crate::cli::snapshot::SnapshotOptions;
 #[command(after_help = CHECK_EXAMPLES)]
 // This command always prints every result.
 #[command(mut_arg("verbose", |argument| argument.hide(true)))]
-#[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
+#[command(mut_arg("json", |it| it.visible_alias("findings").help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
@@ -32,7 +32,7 @@ pub(crate) struct CheckArguments {
         value_parser = promises(), hide_possible_values = true)]
     pub(super) promises: Vec<NamedProperty>,
     /// Data type of the keys; inferred if omitted
-    #[arg(short, long, value_parser = models())]
+    #[arg(short, long, visible_alias = "datatype", value_parser = models())]
     pub(super) model: Option<ModelName>,
     /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
     /// and register reads that an unknown initial value could explain are not violations
@@ -214,10 +214,19 @@ impl CheckArguments {
             let is_alone = path.is_none() || self.histories.len() == 1;
             anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
         }
-        anyhow::ensure!(
-            !self.snapshot.is_given() || self.histories.len() == 1,
-            "--snapshot takes one history, and several were given"
-        );
+        if self.snapshot.directory().is_some() {
+            let is_plain = !self.result.json && beside.iter().all(|it| it.1.is_none());
+            anyhow::ensure!(
+                is_plain,
+                "with a directory of snapshots, use --output json, and write no other files"
+            );
+        } else {
+            anyhow::ensure!(
+                !self.snapshot.is_given()
+                    || self.histories.len() == 1 && super::Source::is_at(&self.histories[0]),
+                "for several histories, give --snapshot a directory, such as snapshots/"
+            );
+        }
         // An option without effect is refused, because users would believe that it counts.
         let asks = |promise: Promise| self.promises.iter().any(|it| it.property == promise);
         let is_order_judged = asks(Promise::Linearizability)

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use checker::{FaultWindow, Finding, Verdict};
+use results::Symptom;
 use results::known::KnownOutcome;
 use serde::Serialize;
 
@@ -17,6 +18,9 @@ pub(super) struct HistoryResult<'a> {
     /// The faults that the history names.
     #[serde(skip)]
     pub(super) faults: Vec<FaultWindow>,
+    /// The distinct failures, if the history was read.
+    #[serde(skip)]
+    pub(super) symptoms: Option<Vec<Symptom>>,
     /// The limits that a run has recorded.
     #[serde(skip)]
     pub(super) not_checked: Vec<String>,
@@ -38,6 +42,7 @@ impl HistoryResult<'_> {
             verdict,
             findings: Vec::new(),
             faults: Vec::new(),
+            symptoms: None,
             known: None,
             not_checked: Vec::new(),
             warnings,
@@ -54,7 +59,10 @@ impl HistoryResult<'_> {
             return;
         }
         let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
-        case.explain_findings(&self.findings);
+        match &self.symptoms {
+            Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
+            None => case.explain_findings(&self.findings),
+        }
         reporter.collect(&self.findings, self.known.as_ref(), false);
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         reporter.add(case);

@@ -82,16 +82,29 @@ impl JudgeArguments {
 /// Judges each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
 /// still judged, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
-    arguments.result.without_json_flag().report(
-        "check",
-        arguments.snapshot.after(Origin::Recorded, |reporter| check_all(arguments, reporter)),
-    )
+    let histories = &arguments.histories;
+    arguments.result.without_json_flag().report("check", |reporter| {
+        arguments.validate().map_err(Failure::usage)?;
+        let Some(snapshots) = arguments.snapshot.directory() else {
+            let work = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
+            return arguments.snapshot.after(Origin::Recorded, work)(reporter);
+        };
+        snapshots.check_all(histories, Source::is_at, reporter, |path, reporter| {
+            check_all(&[path.to_owned()], arguments, reporter)
+        })
+    })
 }
 
-fn check_all(arguments: &CheckArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    arguments.validate().map_err(Failure::usage)?;
+fn check_all(
+    paths: &[PathBuf],
+    arguments: &CheckArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    if arguments.snapshot.is_given() && !arguments.normalized && !arguments.result.json {
+        super::console::hold_text();
+    }
     let mut all = Vec::new();
-    for path in &arguments.histories {
+    for path in paths {
         let judged = match check_one(path, arguments) {
             Ok(judged) => judged,
             Err(failure) if failure.code == WRONG_USAGE => unread(path, &failure),
@@ -191,6 +204,7 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<HistoryRe
     let known =
         plan.and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &findings, false));
     Ok(HistoryResult {
+        symptoms: Some(results::Symptom::all(&findings, Some(&reading.history), None)),
         findings,
         faults,
         not_checked,

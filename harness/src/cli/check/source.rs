@@ -44,6 +44,16 @@ impl Source {
         }
     }
 
+    /// Whether `path` is a file or a run, and not a directory of histories. A history's name alone makes no run.
+    pub(super) fn is_at(path: &Path) -> bool {
+        let of_jepsen = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
+        !path.is_dir()
+            || Reproduction::is_at(path)
+            || of_jepsen.iter().any(|it| path.join(it).exists())
+            || client_files(path).iter().any(|it| is_operations(it))
+            || path.join("latest").is_symlink()
+    }
+
     fn file(path: PathBuf) -> Source {
         Source { files: vec![path], run: None, unread: Vec::new() }
     }

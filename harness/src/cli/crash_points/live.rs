@@ -76,7 +76,7 @@ fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Report
     for Trial { fault, outcome, .. } in &tally.trials {
         if outcome.conclusion() != Verdict::Valid {
             let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
-            case.explain_findings(&outcome.unlisted());
+            case.explain_symptoms(&outcome.unlisted(), &outcome.symptoms);
             reporter.add(Run {
                 directory: Some(outcome.directory.clone()),
                 repeat: replay_command(outcome),

@@ -83,7 +83,7 @@ pub(crate) struct CrashPointsArguments {
     #[arg(long, value_name = "KIND", value_enum)]
     by: Option<By>,
     /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
-    #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
+    #[arg(long, visible_alias = "file-system", value_parser = ["ext4", "posix"], default_value = "ext4")]
     model: String,
     /// Version of the disk model; v1 leaves no zeros in appends [default: the suite's, else v2]
     #[arg(long, value_name = "VERSION", value_parser = ["v1", "v2"])]

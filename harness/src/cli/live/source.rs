@@ -9,6 +9,7 @@ use workloads::{Speaks, WorkloadSpec};
 use crate::cli::compose;
 use crate::cli::input::suite_text;
 use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
+use crate::plan::suite::variables::Values;
 use crate::plan::suite::{NODES_MAX, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::plan::through_yaml::parse_entry;
@@ -26,11 +27,12 @@ pub(super) fn is_target(source: &str) -> bool {
 }
 
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
-pub(super) fn load(sources: &[String]) -> Result<Suite> {
+pub(super) fn load(sources: &[String], values: &Values) -> Result<Suite> {
     let mut suite = match sources {
+        [source] if source != BUNDLED && !is_target(source) => of_file(source, values)?,
+        _ if !values.is_empty() => bail!("--set needs a suite, not a target"),
         [source] if source == BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
-        [source] if is_target(source) => of_target(source)?,
-        [source] => of_file(source)?,
+        [source] => of_target(source)?,
         _ => of_targets(sources)?,
     };
     suite.faults.clear();
@@ -43,6 +45,10 @@ pub(super) fn load(sources: &[String]) -> Result<Suite> {
 }
 
 fn parse(name: &str, text: &str) -> Result<Suite> {
+    parse_with(name, text, &Values::new())
+}
+
+fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite> {
     let keys = yaml::parse::<Value>(text).unwrap_or_default();
     let mut text = text.to_owned();
     // Editing the text keeps the line numbers of errors.
@@ -55,7 +61,7 @@ fn parse(name: &str, text: &str) -> Result<Suite> {
             format!("{text}\n{key}: {value}")
         };
     }
-    Ok(Suite::parse_with_optional_workloads(name, &text)?)
+    Ok(Suite::parse_cluster(name, &text, values)?)
 }
 
 /// Takes the size, timeouts and workloads from the target's first embedded suite.
@@ -104,7 +110,7 @@ fn of_targets(names: &[String]) -> Result<Suite> {
     Ok(suite)
 }
 
-fn of_file(source: &str) -> Result<Suite> {
+fn of_file(source: &str, values: &Values) -> Result<Suite> {
     let text = match suite_text(source) {
         Err(_) if !Path::new(source).exists() => bail!(
             "`{source}` is no file, target or embedded suite; see `schism targets` and `schism suites`. \
@@ -113,8 +119,9 @@ fn of_file(source: &str) -> Result<Suite> {
         text => text?,
     };
     if !compose::is_in(&text) {
-        return parse(source, &text);
+        return parse_with(source, &text, values);
     }
+    ensure!(values.is_empty(), "--set needs a suite, but {source} is a Compose file");
     let survey = compose::survey(source)?;
     if !survey.options.workload.is_empty() || !survey.refusals.is_empty() {
         return compose::default_suite(source);
@@ -170,7 +177,7 @@ mod tests {
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
         let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
         for source in suites.chain(registry::BUILT_IN.iter().map(|it| it.name)).chain([BUNDLED]) {
-            let mut suite = load(&[source.to_owned()]).unwrap();
+            let mut suite = load(&[source.to_owned()], &Values::new()).unwrap();
             separate_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|mistake| panic!("{source}: {mistake}"));
         }

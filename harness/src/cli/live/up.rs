@@ -16,7 +16,7 @@ use clap::{Args, ValueEnum};
 use itertools::Itertools as _;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
-use sandbox::isolation::attach::Background;
+use sandbox::isolation::attach::{Background, NetworkAccess};
 
 use super::client::Client;
 use super::exec::{command_or_shell, run_attached};
@@ -27,6 +27,7 @@ use crate::cli::input::seed;
 use crate::cli::invocation::{command_line_with, quote, runs_option};
 use crate::cli::result::{Output, Reporter, ResultOptions};
 use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
+use crate::cli::variables::Variables;
 use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, ground, print_error};
 use crate::cluster::tier::Tier;
 use crate::plan::Plan;
@@ -66,6 +67,8 @@ pub(crate) struct UpArguments {
     /// Do not prepare the servers for these faults
     #[arg(long, value_enum, value_name = "FAULTS", value_delimiter = ',')]
     without: Vec<Preparation>,
+    #[command(flatten)]
+    variables: Variables,
     /// Random seed; generated if omitted
     #[arg(long)]
     seed: Option<u64>,
@@ -124,7 +127,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
 
 impl UpArguments {
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
-        let mut suite = source::load(&self.sources)?;
+        let mut suite = source::load(&self.sources, &self.variables.values())?;
         ensure!(
             !self.workload || !suite.workloads.is_empty(),
             "{} has no workload",
@@ -182,9 +185,13 @@ impl Launch<'_> {
     }
 
     fn announce(&self, name: &str, attachment: &Attachment) {
-        let mut nodes = attachment.nodes.iter().map(|(node, address)| match attachment.network {
-            Some(_) => format!("{node}:{}", address.port()),
-            None => format!("{node}={address}"),
+        let has_names = attachment.network.as_ref().is_some_and(NetworkAccess::guarantees_names);
+        let mut nodes = attachment.nodes.iter().map(|(node, address)| {
+            if has_names {
+                format!("{node}:{}", address.port())
+            } else {
+                format!("{node}={address}")
+            }
         });
         print_error(&format!("cluster {name} is up: {}", nodes.join(" ")));
         print_error(&format!("files   {}", self.directory.path().display()));

@@ -27,7 +27,7 @@ pub(crate) struct ResultOptions {
     pub(crate) fail_on_not_checked: bool,
     /// Leave histories and data that hold a secret in --results
     #[arg(long, requires = "results", help_heading = HEADING)]
-    include_secrets: bool,
+    pub(crate) include_secrets: bool,
 }
 
 impl ResultOptions {

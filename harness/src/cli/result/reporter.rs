@@ -146,7 +146,8 @@ impl Reporter {
     /// Known failures apply only to `run` and `up`. Commands that reproduce a failure report its verdict.
     /// The user's command under `up` is a case too, and replaces a run that has no other result.
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
-        let (summary, findings) = (!self.is_silent).then(|| read_results(directory))??;
+        let is_wanted = !self.is_silent || self.collected.is_some();
+        let (summary, findings) = is_wanted.then(|| read_results(directory))??;
         let info = &summary.run;
         self.collect(&findings, summary.known.as_ref(), info.interrupted);
         let is_cut_short = info.interrupted && summary.verdict != Verdict::Invalid;

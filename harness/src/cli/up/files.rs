@@ -13,7 +13,7 @@ use store::{Config, Keyspace, Member};
 
 use super::UpArguments;
 use crate::cli::Failure;
-use crate::cli::node::read_config;
+use crate::cli::node_config::NodeIdentity;
 
 const NODES: u16 = 3;
 const FIRST_PORT: u16 = 7001;
@@ -73,7 +73,7 @@ impl NodeFile {
 pub(super) fn prepare(arguments: &UpArguments) -> Result<Vec<NodeFile>, Failure> {
     let mut files = Vec::new();
     for path in existing_paths(&arguments.dir) {
-        let file = NodeFile::new(path.clone(), read_config(&path)?);
+        let file = NodeFile::new(path.clone(), NodeIdentity::default().read_config(&path)?);
         files.push(file.with_context(|| path.display().to_string()).map_err(Failure::usage)?);
     }
     if files.is_empty() {

@@ -33,6 +33,10 @@ test -x "$program" || {
 home=$(mktemp -d "${directory:-$cache}/node.XXXXXXXX") || exit;
 "$program" agent --home "$home" --ssh-connection "${1-}";
 code=$?;
+# The shell says only "not found" if the loader of a dynamically linked program is missing.
+case "$code" in 126|127)
+    echo "schism: this build does not run on the host, which needs the same architecture and glibc; use a static build" >&2;;
+esac;
 # If the agent was killed, its node may write for a moment longer.
 rm -rf "$home" || { sleep 1; rm -rf "$home"; };
 exit "$code"

@@ -30,7 +30,7 @@ use crate::cluster::tasks::{JoinSet, spawn_blocking};
 use crate::plan::suite::Host;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);
-/// How long a call may take. One that takes longer hangs on the host's disk.
+/// How long a call may take beyond its own timeout. One that takes longer hangs on the host's disk.
 const CALL_DEADLINE: Duration = Duration::from_mins(1);
 /// After this silence a connection is lost. It is shorter than a lease, so that no run goes on with a
 /// cut that has expired.
@@ -58,8 +58,7 @@ pub(crate) struct Agent {
 #[derive(Debug, Default)]
 struct State {
     calls: u64,
-    /// The unanswered calls, and when each was sent.
-    pending: BTreeMap<u64, (Instant, mpsc::Sender<Result<Value, String>>)>,
+    pending: BTreeMap<u64, Unanswered>,
     status: Status,
     /// When the last heartbeat was answered, and the longest time by which an answer was late.
     answered: Option<Instant>,
@@ -70,8 +69,16 @@ struct State {
     lost: Option<String>,
 }
 
+#[derive(Debug)]
+struct Unanswered {
+    sent: Instant,
+    limit: Duration,
+    caller: mpsc::Sender<Result<Value, String>>,
+}
+
 /// A call that was sent.
 pub(super) struct Pending {
+    limit: Duration,
     name: Arc<str>,
     reply: mpsc::Receiver<Result<Value, String>>,
 }
@@ -81,8 +88,8 @@ impl Pending {
     ///
     /// This is no nested `block_on`, which would consume the wake-ups of the thread's other futures.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
-        let reply = self.reply.recv_timeout(CALL_DEADLINE);
-        let answer = reply.unwrap_or_else(|_| Err(format!("no answer within {CALL_DEADLINE:?}")));
+        let reply = self.reply.recv_timeout(self.limit);
+        let answer = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
         Ok(serde_json::from_value(answer.map_err(|why| anyhow!("{}: {why}", self.name))?)?)
     }
 }
@@ -151,10 +158,11 @@ impl Agent {
         self.ensure_connected(&state)?;
         state.calls += 1;
         let number = state.calls;
-        state.pending.insert(number, (Instant::now(), sender));
+        let limit = CALL_DEADLINE.saturating_add(call.timeout());
+        state.pending.insert(number, Unanswered { sent: Instant::now(), limit, caller: sender });
         let sent = self.outbox.send(ToAgent::Call(number, call));
         sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
-        Ok(Pending { name: Arc::clone(&self.name), reply })
+        Ok(Pending { limit, name: Arc::clone(&self.name), reply })
     }
 
     /// Returns the longest time by which the answer to a heartbeat was late, since this was last asked.
@@ -165,8 +173,8 @@ impl Agent {
     /// Returns when the host last answered a heartbeat, or when a call began that hangs on its disk.
     pub(crate) fn worked_until(&self) -> Option<Instant> {
         let state = self.state();
-        let calls = state.pending.values().map(|(sent, _)| *sent);
-        calls.filter(|sent| sent.elapsed() >= CALL_DEADLINE).chain(state.answered).min()
+        let hanging = state.pending.values().filter(|it| it.sent.elapsed() >= it.limit);
+        hanging.map(|it| it.sent).chain(state.answered).min()
     }
 
     /// Returns the latest state of the node's process. *Errors*: the connection is lost.
@@ -201,7 +209,7 @@ impl Agent {
             }
         };
         let mut state = self.state();
-        for (_, (_, caller)) in std::mem::take(&mut state.pending) {
+        for Unanswered { caller, .. } in std::mem::take(&mut state.pending).into_values() {
             // The caller may have given up.
             let _ = caller.send(Err(why.clone()));
         }
@@ -218,7 +226,7 @@ impl Agent {
         match serde_json::from_str(&line).with_context(|| format!("it sent {line:?}"))? {
             FromAgent::Reply(number, answer) => {
                 // The caller may have given up.
-                let _ = self.state().pending.remove(&number).map(|(_, caller)| caller.send(answer));
+                let _ = self.state().pending.remove(&number).map(|it| it.caller.send(answer));
             }
             FromAgent::Status(status, output) => {
                 log.write_all(output.as_bytes()).context("failed to write the node's log")?;

@@ -43,6 +43,18 @@ pub(super) enum Call {
     Node(NodeCall),
 }
 
+impl Call {
+    /// Returns for how long the agent may wait before it answers.
+    pub(super) fn timeout(&self) -> Duration {
+        match self {
+            Call::Node(NodeCall::Run { patience, .. } | NodeCall::ReadClock { patience, .. }) => {
+                *patience
+            }
+            _ => Duration::ZERO,
+        }
+    }
+}
+
 /// What a run needs of a host.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Hello {

@@ -169,6 +169,21 @@ mod tests {
     }
 
     #[test]
+    fn a_program_without_its_loader_is_explained() {
+        let directory = tempfile::tempdir().unwrap();
+        let input = directory.path().join("input");
+        let program = "#!/no/such/loader\n";
+        std::fs::write(&input, format!("build\n{}\n\n{program}", program.len())).unwrap();
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script()]).env("XDG_CACHE_HOME", directory.path());
+        let output = shell.stdin(std::fs::File::open(&input).unwrap()).output().unwrap();
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains("use a static build"),
+            "{output:?}"
+        );
+    }
+
+    #[test]
     fn values_of_a_suite_are_arguments_of_their_own() {
         assert_eq!(
             command(

@@ -23,13 +23,6 @@ impl Suite {
         Suite::parse_checked(name, text, values, validate)
     }
 
-    pub(crate) fn parse_with_optional_workloads(
-        name: &str,
-        text: &str,
-    ) -> Result<Suite, SuiteError> {
-        Suite::parse_cluster(name, text, &Values::new())
-    }
-
     /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
     pub(crate) fn parse_cluster(
         name: &str,

@@ -169,7 +169,7 @@ pub struct Description {
     /// `[]` removes an inherited one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<Vec<String>>,
-    /// A built-in client, or a `command` that speaks the client protocol.
+    /// A built-in client, or a `command` that speaks the client protocol. A suite without workloads needs none.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Speaks>")]
     pub client: Option<Speaks>,

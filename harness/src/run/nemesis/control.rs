@@ -102,7 +102,7 @@ pub(crate) struct Attachment {
     /// The members that serve clients.
     pub(crate) serving: Vec<String>,
     pub(crate) run_directory: PathBuf,
-    /// `None`: the nodes are on the machine's own network.
+    /// `None`: the nodes are behind relays.
     pub(crate) network: Option<NetworkAccess>,
     /// The connection strings of the targets, by the name of their variable.
     #[serde(default)]

@@ -13,8 +13,12 @@ use workloads::{Login, LoginDriver, Speaks};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
+use crate::plan::suite::{Mistake, Suite, steps};
 use crate::plan::targets::{Description, LoginSpec, NodeContext};
 use crate::targets::templates::CLIENTS_DIRECTORY;
+
+/// Stands in where users bring their own clients, as under `schism up`.
+pub(super) const NO_CLIENT: Speaks = Speaks::Command(Vec::new());
 
 macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_str!(concat!("built-in/clients/", $name)))),*] };
@@ -59,6 +63,18 @@ impl BuiltIn {
 }
 
 impl Definition {
+    /// Returns a mistake if a workload of `suite` needs a client, and the target has none.
+    pub(super) fn require_client(&self, suite: &Suite) -> Result<(), Mistake> {
+        let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
+        if self.client == NO_CLIENT && workloads.any(|it| it.own_connector(&[]).is_none()) {
+            return Err(Mistake::at(
+                steps!["cluster", "target"],
+                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the missing package of a built-in client that `python3` runs.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
         let Speaks::Command(words) = &self.client else { return None };

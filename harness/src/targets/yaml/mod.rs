@@ -77,11 +77,7 @@ impl Definition {
         }
         let role_bases = ready_made::find_bases(&description)?;
         ready_made::assign_clients(&mut description, &role_bases)?;
-        let Some(client) = description.client.clone() else {
-            return refuse(
-                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
-            );
-        };
+        let client = description.client.get_or_insert(clients::NO_CLIENT).clone();
         if client == Speaks::Schism {
             let message = "only the bundled store supports these clients";
             return Err(Mistake::at(steps!["cluster", "target", "client"], message));
@@ -275,7 +271,8 @@ impl Target for Definition {
         self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
     }
 
-    fn validate(&self, _: &Suite) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+        self.require_client(suite)?;
         self.validate_roles()
             .and_then(|()| self.validate_templates())
             .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
+use super::explored::{Explored, United};
 use super::selection::{Selection, Shard};
 
 /// One invocation of a command with a verdict.
@@ -25,6 +26,9 @@ pub(crate) struct Call {
     /// Where the record was written, unless it is a batch. The paths of its runs begin with this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) directory: Option<PathBuf>,
+    /// Which part of an exploration it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) exploration: Option<Explored>,
     pub(crate) ending: Ending,
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,6 +65,7 @@ impl Call {
             working_directory: in_repository.unwrap_or(&here).display().to_string(),
             selection: None,
             directory: None,
+            exploration: None,
             ending: Ending::Unfinished,
             error: None,
             runs: Vec::new(),
@@ -72,13 +77,37 @@ impl Call {
     }
 
     pub(super) fn shard(&self) -> Shard {
-        self.selection.as_ref().map_or(Shard::WHOLE, |it| it.shard)
+        let explored = self.exploration.as_ref().map(|it| it.shard);
+        self.selection.as_ref().map(|it| it.shard).or(explored).unwrap_or(Shard::WHOLE)
+    }
+
+    fn is_shard_of_exploration(&self) -> bool {
+        self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE)
+    }
+
+    /// Returns the cases that count beside the `united` explorations. The runs of other calls must not outweigh those
+    /// of one that could decide nothing.
+    pub(super) fn own_cases(&self, united: &[United]) -> impl Iterator<Item = &Run> {
+        let is_united = self.is_in(united);
+        let is_undecided =
+            |run: &Run| self.ending == Ending::Complete && run.status == Status::Unknown;
+        self.runs.iter().filter(move |run| !self.is_batch() && (!is_united || is_undecided(run)))
+    }
+
+    /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
+    pub(super) fn missing_state(&self, united: &[United]) -> Option<String> {
+        let has_state = self.is_shard_of_exploration() && self.ending == Ending::Complete;
+        (has_state && !self.is_in(united))
+            .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
     /// Returns the lowest format of a record that can hold this call.
     pub(super) fn format(&self) -> u64 {
         let has_known = self.runs.iter().any(|it| it.scope.known.is_some());
-        if self.runs.iter().any(|it| it.status == Status::Passed) {
+        let has_variables = self.selection.as_ref().is_some_and(|it| !it.variables.is_empty());
+        if self.is_shard_of_exploration() || has_variables {
+            4
+        } else if self.runs.iter().any(|it| it.status == Status::Passed) {
             3
         } else if !self.is_batch() || self.error.is_some() || has_known {
             2
@@ -113,12 +142,28 @@ impl Call {
                 None => Some(super::run_directory(now, &run.suite, run.seed)),
                 Some(then) => Some(now.join(run.directory.as_ref()?.strip_prefix(then).ok()?)),
             });
+            for (number, attempt) in (1..).zip(&mut run.retried) {
+                let moved = moved.as_ref().map(|it| super::attempt_directory(it, number));
+                attempt.directory = moved.filter(|it| it.is_dir());
+            }
             run.directory = moved.filter(|it| it.is_dir());
         }
     }
 
+    /// Whether its runs are part of one of the `united` explorations.
+    pub(super) fn is_in(&self, united: &[United]) -> bool {
+        self.exploration
+            .as_ref()
+            .is_some_and(|own| united.iter().any(|it| it.calls.contains(&own.id)))
+    }
+
     /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
-    pub(super) fn problem(&self, all: &[Call]) -> Option<String> {
+    pub(super) fn problem(&self, all: &[Call], united: &[United]) -> Option<String> {
+        let completes_shard = |it: &Call| {
+            let both = it.exploration.as_ref().zip(self.exploration.as_ref());
+            it.ending == Ending::Complete
+                && both.is_some_and(|(other, own)| own.is_same_shard(other))
+        };
         let is_retry = |it: &Call| {
             it.arguments == self.arguments
                 && it.working_directory == self.working_directory
@@ -127,6 +172,8 @@ impl Call {
         let predicate = match self.ending {
             Ending::Complete | Ending::TimeLimit | Ending::FailFast => return None,
             Ending::Unfinished | Ending::Interrupted if self.is_batch() => return None,
+            // An exploration saves its bugs after each run.
+            _ if self.is_in(united) && all.iter().any(completes_shard) => return None,
             // It may have found a violation that it could not record, and a retry must not clear that.
             Ending::Unfinished => {
                 "has no result: it is still running, or it was killed.".to_owned()
@@ -142,8 +189,8 @@ impl Call {
 
     pub(super) fn is_copy_of(&self, other: &Call) -> bool {
         let results = |call: &Call| call.runs.iter().map(|run| run.status).collect::<Vec<_>>();
-        (self.started, &self.arguments, &self.selection, self.ending)
-            == (other.started, &other.arguments, &other.selection, other.ending)
+        (self.started, &self.arguments, &self.selection, &self.exploration, self.ending)
+            == (other.started, &other.arguments, &other.selection, &other.exploration, other.ending)
             && results(self) == results(other)
     }
 

@@ -3,6 +3,7 @@
 //! ```text
 //! batch.json  junit.xml  report.md
 //! <suite>/seed-<seed>/                 a run directory of a batch, if it is kept
+//! <suite>/seed-<seed>.attempt-<n>/     an unknown attempt before it
 //! <command>/                           the files of any other command
 //! ```
 //!
@@ -23,6 +24,11 @@ use super::record::Record;
 /// Returns the directory of a run in the directory of its batch.
 pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
+}
+
+/// Returns where the attempt with this `number` is kept, which a retry in `run` has replaced.
+pub(super) fn attempt_directory(run: &Path, number: usize) -> PathBuf {
+    run.with_extension(format!("attempt-{number}"))
 }
 
 /// Creates the directory of a result. Returns a lock that keeps other commands out.

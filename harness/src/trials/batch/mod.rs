@@ -11,24 +11,27 @@
 
 mod call;
 mod directory;
+mod explored;
 mod record;
 mod recorder;
 mod required;
+mod retry;
 mod selection;
 mod standing;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use results::batch::{Run, Status};
 
 pub(crate) use call::Ending;
-use directory::run_directory;
+use directory::{attempt_directory, run_directory};
 pub(crate) use directory::{claim, ensure_unused, records};
+pub(crate) use explored::{Explored, United};
 pub(crate) use record::Record;
 pub(crate) use recorder::{Recorder, fail_if_not_checked};
 pub(crate) use selection::{Selection, Shard};
@@ -42,6 +45,8 @@ const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
 /// So many runs of each status keep their counterexamples in the record, which is rewritten after each run. As many
 /// more do if their failure is new.
 const DETAILED_MAX: usize = 50;
+/// After so many runs in a row that did not complete on other machines, one of those is gone.
+const HOST_ERRORS_MAX: usize = 5;
 
 /// The parameters of one call.
 pub(crate) struct Batch {
@@ -54,6 +59,8 @@ pub(crate) struct Batch {
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
     pub(crate) fail_fast: bool,
     pub(crate) keep: Keep,
+    /// How often a run is repeated if it is unknown because of the test or the machine.
+    pub(crate) retries: u8,
 }
 
 /// A suite of a batch.
@@ -86,14 +93,15 @@ pub(crate) enum Event<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped.
+    /// Runs the batch until it is complete or stopped. `review` may change each run, while its files still exist.
     ///
     /// # Errors
     ///
-    /// If the record cannot be saved. Active runs are stopped then.
+    /// If the record cannot be saved, or the hosts are gone. Active runs are stopped then.
     pub(crate) fn execute(
         &self,
         recorder: &mut Recorder,
+        review: &dyn Fn(&mut Run) -> Result<()>,
         on_event: &dyn Fn(Event<'_>),
     ) -> Result<()> {
         recorder.call.selection = Some(self.selection.clone());
@@ -109,14 +117,22 @@ impl Batch {
             on_event(Event::RunStarted(&run));
             run
         });
+        let mut host_errors = 0;
         let result = self.executor.for_each(
             tasks.enumerate(),
             |(_, run)| Ok(self.run(run)),
-            |(index, _), exit| {
+            |(index, _), run| {
                 let recorder = &mut **recorder.borrow_mut();
-                conclude(&mut recorder.call.runs[index], exit, self.keep);
-                self.finish_run(recorder, index)?;
+                let is_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
+                host_errors = if is_error { host_errors + 1 } else { 0 };
+                recorder.call.runs[index] = run;
+                let reviewed = review(&mut recorder.call.runs[index]);
+                self.finish_run(recorder, index).and(reviewed)?;
                 on_event(Event::RunEnded(&recorder.call.runs[index]));
+                ensure!(
+                    host_errors < HOST_ERRORS_MAX,
+                    "gave up after {HOST_ERRORS_MAX} runs in a row that did not complete on the hosts"
+                );
                 Ok(())
             },
         );
@@ -145,13 +161,49 @@ impl Batch {
         }
     }
 
-    fn run(&self, Run { suite, seed, repeat, .. }: &Run) -> Result<Exit> {
+    fn is_on_hosts(&self, suite: &str) -> bool {
+        !self.suites[suite].suite.cluster.hosts.is_empty()
+    }
+
+    /// Executes the `unfinished` run with its retries, and returns the last attempt.
+    fn run(&self, unfinished: &Run) -> Run {
+        let Run { suite, seed, repeat, .. } = unfinished;
         let plan = Plan::resolve(self.suites[suite].suite.clone(), *seed);
-        self.executor.run(&Job::of_plan(
-            &plan,
-            &run_directory(&self.directory, suite, *seed),
-            repeat,
-        )?)
+        let directory = run_directory(&self.directory, suite, *seed);
+        let mut retried = Vec::new();
+        loop {
+            let exit =
+                Job::of_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
+            let may_retry = retried.len() < self.retries.into()
+                && self.executor.stopped().is_none()
+                && exit.as_ref().is_ok_and(|it| self.is_transient(suite, it));
+            let mut run = unfinished.clone();
+            conclude(&mut run, exit, self.keep);
+            if !may_retry || self.set_aside(&mut run, &directory, retried.len() + 1).is_err() {
+                return Run { retried, ..run };
+            }
+            retried.push(Run { details: String::new(), ..run });
+        }
+    }
+
+    fn is_transient(&self, suite: &str, exit: &Exit) -> bool {
+        // The load on other machines is not measured.
+        let had_light_load = exit.had_light_load && !self.is_on_hosts(suite);
+        let results = exit.results.as_ref().filter(|_| exit.status == Status::Unknown);
+        results
+            .is_some_and(|(it, findings)| retry::is_transient(findings, &it.faults, had_light_load))
+    }
+
+    /// Frees the `directory` of `run`, which is the attempt with this `number`.
+    fn set_aside(&self, run: &mut Run, directory: &Path, number: usize) -> std::io::Result<()> {
+        let kept = attempt_directory(directory, number);
+        if self.keep == Keep::None {
+            fs::remove_dir_all(directory)
+        } else {
+            fs::rename(directory, &kept)
+        }?;
+        run.directory = (self.keep != Keep::None).then_some(kept);
+        Ok(())
     }
 
     /// Saves the result of a run, and only then removes its directory.

@@ -9,8 +9,9 @@
 //!
 //! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
 //!
-//! Format 2 adds calls without a selection, errors and known failures, and format 3 the status `passed`. A record is
-//! written in the lowest format that suffices, so that earlier releases can merge it.
+//! Format 2 adds calls without a selection, errors and known failures, format 3 the status `passed`, and format 4
+//! the shards of explorations and the variables of a batch.
+//! A record is written in the lowest format that suffices, so that earlier releases can merge it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,10 +21,12 @@ use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
 use super::call::Call;
+use super::explored::United;
+use super::recorder::fail_if_not_checked;
 use super::standing;
 
 /// The newest format.
-const FORMAT: u64 = 3;
+const FORMAT: u64 = 4;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -35,6 +38,9 @@ pub(crate) struct Record {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) unread: Vec<String>,
     pub(crate) calls: Vec<Call>,
+    /// Each merge unites these again, from the files beside its parts.
+    #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) explorations: Vec<United>,
 }
 
 impl Record {
@@ -64,19 +70,33 @@ impl Record {
         Ok(record)
     }
 
-    /// Adds the calls of `part`. A call that is there already counts once.
+    /// Adds the calls of `part`, by their start. A call that is there already counts once.
     pub(crate) fn join(&mut self, part: Record) {
         for call in part.calls {
-            match self.calls.iter_mut().find(|known| known.is_copy_of(&call)) {
+            let first = self.calls.partition_point(|known| known.started < call.started);
+            let end = self.calls.partition_point(|known| known.started <= call.started);
+            match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&call)) {
                 Some(known) if known.kept() < call.kept() => *known = call,
                 Some(_) => {}
-                None => self.calls.push(call),
+                None => self.calls.insert(end, call),
             }
         }
-        self.calls.sort_by_key(|call| call.started);
         self.unread.extend(part.unread);
         self.unread.sort();
         self.unread.dedup();
+    }
+
+    /// Adds an exploration that was united from the files of some calls.
+    pub(crate) fn add_exploration(&mut self, mut united: United) {
+        let mut parts = self.calls.iter().filter_map(|it| it.exploration.as_ref());
+        let is_strict = parts.any(|it| it.fails_on_not_checked && united.calls.contains(&it.id));
+        for case in &mut united.cases {
+            case.command = Some("explore".to_owned());
+            if is_strict {
+                fail_if_not_checked(case);
+            }
+        }
+        self.explorations.push(united);
     }
 
     /// Returns what the calls show together.

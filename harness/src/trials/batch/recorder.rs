@@ -10,6 +10,7 @@ use results::batch::{Run, Status};
 
 use super::call::Call;
 use super::directory::claim;
+use super::explored::Explored;
 use super::record::Record;
 
 /// A call, and the directories in which it is recorded.
@@ -63,6 +64,13 @@ impl Recorder {
             let _ = fs::remove_file(directory.join(report));
         }
         Ok(())
+    }
+
+    /// Records which part of an exploration the call is.
+    pub(crate) fn set_exploration(&mut self, part: Explored) -> Result<()> {
+        self.call.exploration =
+            Some(Explored { fails_on_not_checked: self.fails_on_not_checked, ..part });
+        self.save()
     }
 
     pub(crate) fn claimed(&self) -> Option<&Path> {

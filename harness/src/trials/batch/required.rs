@@ -2,19 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use results::batch::{Conclusion, Report};
+use results::batch::{Conclusion, Report, Run};
 use results::known::KnownOutcome;
 
 use super::call::{Call, Ending};
+use super::record::Record;
 use super::selection::Shard;
 
-/// Fails `report` for each required failure that no run of `calls` shows. If a run that is lacking or has failed
+/// Fails `report` for each required failure that no run of `record` shows. If a run that is lacking or has failed
 /// could have shown it, there is only a note.
-pub(super) fn check(calls: &[Call], report: &mut Report) {
-    let mut failures = missing(calls);
+pub(super) fn check(record: &Record, report: &mut Report) {
+    let united = record.explorations.iter().flat_map(|it| &it.cases);
+    let mut failures = missing(record.calls.iter().flat_map(|it| &it.runs).chain(united));
     // Such a call has failed by itself, which a merge must not clear.
-    for call in calls.iter().filter(|it| is_whole_job(it)) {
-        failures.extend(missing(std::slice::from_ref(call)));
+    for call in record.calls.iter().filter(|it| is_whole_job(it)) {
+        failures.extend(missing(call.runs.iter()));
     }
     let is_decided = report.shard.is_none() && report.conclusion == Conclusion::Valid;
     for (subject, failure) in failures {
@@ -38,10 +40,10 @@ fn is_whole_job(call: &Call) -> bool {
         && call.runs.iter().all(|it| it.status.is_success())
 }
 
-/// Returns the subject and the description of each required failure that no run of `calls` shows.
-fn missing(calls: &[Call]) -> BTreeSet<(String, String)> {
+/// Returns the subject and the description of each required failure that none of `runs` shows.
+fn missing<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
-    for run in calls.iter().flat_map(|call| &call.runs) {
+    for run in runs {
         if let Some(known) = &run.scope.known {
             outcomes
                 .entry(run.subject())

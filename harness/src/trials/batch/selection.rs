@@ -11,6 +11,7 @@ use std::str::FromStr;
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 
+use crate::plan::suite::variables::Values;
 use crate::trials::Seeds;
 
 /// Largest number of runs of all shards together. The reports are written anew after each run, in a time that grows
@@ -32,11 +33,25 @@ pub(crate) struct Selection {
     pub(crate) suites: BTreeSet<String>,
     pub(crate) seeds: Seeds,
     pub(crate) shard: Shard,
+    /// What `--set` has given. With other values, a suite and seed are another run.
+    #[serde(default, skip_serializing_if = "Values::is_empty")]
+    pub(crate) variables: Values,
 }
 
 impl Shard {
     /// The only shard of a batch that is not divided.
     pub(crate) const WHOLE: Shard = Shard { number: 1, of: 1 };
+
+    /// Whether the run with this `index`, counted from 0, is dealt to this shard.
+    pub(crate) fn has_run(self, index: u64) -> bool {
+        index % u64::from(self.of) + 1 == u64::from(self.number)
+    }
+
+    /// Returns how many of the runs with these `numbers`, counted from 1, are dealt to this shard.
+    pub(crate) fn share_of(self, numbers: Seeds) -> u64 {
+        let others = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
+        (numbers.count() - others as u64).div_ceil(self.of.into())
+    }
 }
 
 impl FromStr for Shard {
@@ -117,7 +132,13 @@ mod tests {
 
     fn selection(suites: usize, seeds: &str, shard: &str) -> Selection {
         let suites = (b'a'..).take(suites).map(|name| char::from(name).to_string()).collect();
-        Selection { suites, seeds: seeds.parse().unwrap(), shard: shard.parse().unwrap() }
+        let variables = Values::new();
+        Selection {
+            suites,
+            seeds: seeds.parse().unwrap(),
+            shard: shard.parse().unwrap(),
+            variables,
+        }
     }
 
     #[test]

@@ -13,6 +13,7 @@ use super::call::{Call, Ending};
 use super::record::Record;
 use super::required;
 use super::selection::{Selection, Shard};
+use crate::plan::suite::variables::Values;
 
 /// What one call did about one suite and seed.
 #[derive(Clone, Copy)]
@@ -20,7 +21,7 @@ struct Attempt<'r> {
     status: Status,
     /// `None` if it was never started.
     run: Option<&'r Run>,
-    /// `None` if its shard is missing.
+    /// `None` if its shard is missing, or it is a case of several calls.
     call: Option<&'r Call>,
 }
 
@@ -35,12 +36,13 @@ struct Gap<'r> {
 pub(super) fn report(record: &Record) -> Report {
     let gaps = if record.merged { gaps(&record.calls) } else { Vec::new() };
     let standing = standing(&record.calls, &gaps);
-    let cases = record.calls.iter().filter(|call| call.selection.is_none()).flat_map(|call| {
-        call.runs.iter().map(move |run| {
-            (run.subject(), Attempt { status: run.status, run: Some(run), call: Some(call) })
-        })
-    });
-    let batches = standing.iter().map(|(&(suite, _), &attempt)| (suite.to_owned(), attempt));
+    let united = &record.explorations;
+    let calls = record.calls.iter();
+    let cases = calls.flat_map(|call| call.own_cases(united).map(move |run| (run, Some(call))));
+    let cases = cases.chain(united.iter().flat_map(|it| &it.cases).map(|run| (run, None)));
+    let cases = cases
+        .map(|(run, call)| (run.subject(), Attempt { status: run.status, run: Some(run), call }));
+    let batches = standing.iter().map(|(&((suite, _), _), &attempt)| (suite.to_owned(), attempt));
     let (subjects, attempts): (Vec<_>, Vec<_>) = batches.chain(cases).unzip();
     let mut suites = BTreeMap::<String, Totals>::new();
     for (subject, attempt) in subjects.into_iter().zip(&attempts) {
@@ -48,9 +50,14 @@ pub(super) fn report(record: &Record) -> Report {
     }
     let mut runs: Vec<Run> = attempts.iter().filter_map(|attempt| attempt.run).cloned().collect();
     runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
-    let errors = record.calls.iter().filter_map(|call| call.problem(&record.calls));
+    let errors = record.calls.iter().filter_map(|call| call.problem(&record.calls, united));
+    let states =
+        record.calls.iter().filter(|_| record.merged).filter_map(|it| it.missing_state(united));
+    let errors = missing_explorers(record).into_iter().chain(states).chain(errors);
     let problems: Vec<String> =
         gaps.iter().map(Gap::sentence).chain(record.unread.clone()).chain(errors).collect();
+    let searches = united.iter().filter_map(|it| it.cases.last());
+    let efforts = searches.map(|it| format!("Exploration of {}: {}", it.suite, it.message));
     let shard = record.calls.first().map(Call::shard);
     let mut report = Report {
         conclusion: conclusion(&attempts, &problems),
@@ -58,15 +65,19 @@ pub(super) fn report(record: &Record) -> Report {
         suites,
         runs,
         problems,
-        notes: early_ends(&standing).into_iter().chain(retries(&record.calls)).collect(),
+        notes: early_ends(&standing)
+            .into_iter()
+            .chain(retries(&record.calls))
+            .chain(efforts)
+            .collect(),
     };
-    required::check(&record.calls, &mut report);
+    required::check(record, &mut report);
     report
 }
 
-type Standing<'r> = BTreeMap<(&'r str, u64), Attempt<'r>>;
+type Standing<'r> = BTreeMap<((&'r str, u64), &'r Values), Attempt<'r>>;
 
-/// Returns the attempt that stands for each suite and seed. Of equal ones it is the last.
+/// Returns the attempt that stands for each suite, seed and set of variables. Of equal ones it is the last.
 fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> Standing<'r> {
     let mut standing = Standing::new();
     let mut offer = |key, status, run, call| {
@@ -78,13 +89,16 @@ fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> Standing<'r> {
     };
     for gap in gaps {
         let missing = gap.sibling.runs_of(|number| gap.numbers.contains(&number));
-        missing.for_each(|key| offer(key, Status::Missing, None, None));
+        missing.for_each(|key| offer((key, &gap.sibling.variables), Status::Missing, None, None));
     }
     for call in calls {
         let Some(selection) = &call.selection else { continue };
-        selection.runs().for_each(|key| offer(key, Status::NotStarted, None, Some(call)));
+        let variables = &selection.variables;
+        selection
+            .runs()
+            .for_each(|key| offer((key, variables), Status::NotStarted, None, Some(call)));
         for run in &call.runs {
-            offer((&run.suite, run.seed), run.status, Some(run), Some(call));
+            offer(((&run.suite, run.seed), variables), run.status, Some(run), Some(call));
         }
     }
     standing
@@ -138,27 +152,55 @@ impl Attempt<'_> {
     }
 }
 
-/// Returns the missing shards. Calls belong to one batch if they have the same suites, seeds and number of shards.
+/// Returns the missing shards. Calls belong to one batch if they have the same suites, seeds, variables and number
+/// of shards.
 fn gaps(calls: &[Call]) -> Vec<Gap<'_>> {
     let mut gaps = BTreeMap::new();
     for selection in calls.iter().filter_map(|call| call.selection.as_ref()) {
-        let Selection { suites, seeds, shard } = selection;
+        let Selection { suites, seeds, shard, variables } = selection;
         let all = || Gap { sibling: selection, numbers: (1..=shard.of).collect() };
-        gaps.entry((suites, seeds, shard.of)).or_insert_with(all).numbers.remove(&shard.number);
+        gaps.entry((suites, seeds, variables, shard.of))
+            .or_insert_with(all)
+            .numbers
+            .remove(&shard.number);
     }
     gaps.into_values().filter(|gap| !gap.numbers.is_empty()).collect()
 }
 
 impl Gap<'_> {
     fn sentence(&self) -> String {
-        let Selection { suites, seeds, shard } = self.sibling;
-        let shards = self.numbers.iter().map(|number| format!("{number}/{}", shard.of)).join(", ");
-        let subject = if self.numbers.len() == 1 { "Shard" } else { "Shards" };
-        let verb = if self.numbers.len() == 1 { "is" } else { "are" };
-        format!(
-            "{subject} {shards} {verb} missing (seeds {seeds} of {}).",
-            suites.iter().join(", ")
+        let Selection { suites, seeds, shard, variables } = self.sibling;
+        let set = variables.iter().map(|(name, it)| format!(", {name}={it}")).join("");
+        missing_shards(
+            &self.numbers,
+            shard.of,
+            &format!("seeds {seeds} of {}{set}", suites.iter().join(", ")),
         )
+    }
+}
+
+/// Returns a sentence for each round of an exploration that lacks shards.
+fn missing_explorers(record: &Record) -> Vec<String> {
+    let mut rounds = BTreeMap::<_, BTreeSet<u16>>::new();
+    for part in
+        record.calls.iter().filter(|_| record.merged).filter_map(|it| it.exploration.as_ref())
+    {
+        let Shard { number, of } = part.shard;
+        rounds
+            .entry((&part.name, &part.round, of))
+            .or_insert_with(|| (1..=of).collect())
+            .remove(&number);
+    }
+    let gaps = rounds.iter().filter(|(_, numbers)| !numbers.is_empty());
+    gaps.map(|((name, _, of), it)| missing_shards(it, *of, &format!("exploration of {name}")))
+        .collect()
+}
+
+fn missing_shards(numbers: &BTreeSet<u16>, of: u16, whole: &str) -> String {
+    let shards = numbers.iter().map(|number| format!("{number}/{of}")).join(", ");
+    match numbers.len() {
+        1 => format!("Shard {shards} is missing ({whole})."),
+        _ => format!("Shards {shards} are missing ({whole})."),
     }
 }
 
@@ -186,8 +228,11 @@ fn early_ends(standing: &Standing<'_>) -> Vec<String> {
 }
 
 fn retries(calls: &[Call]) -> Option<String> {
-    let runs = calls.iter().filter(|call| call.selection.is_some()).flat_map(|call| &call.runs);
-    let retried = runs.map(|run| (&run.suite, run.seed)).duplicates().count();
+    let batches =
+        calls.iter().filter_map(|call| Some((&call.selection.as_ref()?.variables, &call.runs)));
+    let runs =
+        batches.flat_map(|(set, runs)| runs.iter().map(move |run| (&run.suite, run.seed, set)));
+    let retried = runs.duplicates().count();
     (retried > 0).then(|| {
         format!("Runs that were tried more than once: {retried}. The worst verdict of each counts.")
     })

@@ -11,6 +11,7 @@
 
 mod capacity;
 mod process;
+mod server_load;
 mod stop;
 
 use std::panic::resume_unwind;
@@ -21,12 +22,13 @@ use std::thread::ScopedJoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use checker::Signature;
 use results::batch::Scope;
 
 use self::capacity::Capacity;
-pub(crate) use self::process::{CHILD_VARIABLE, Exit, Job, is_child, read_results};
+pub(crate) use self::process::{Exit, Job, is_child, read_results};
 pub(crate) use self::stop::{Stop, signal_count, watch_signals};
-use super::outcome::{Kind, Outcome};
+use super::outcome::Outcome;
 use crate::plan::Plan;
 use crate::run::progress::status_line;
 
@@ -46,6 +48,8 @@ pub(crate) struct Executor {
     pub(crate) grace: Duration,
     /// Further command-line options of each run.
     pub(crate) options: Vec<String>,
+    /// Whether to measure the load that the servers of each run cause.
+    pub(crate) measures_load: bool,
     deadline: Option<Instant>,
     stopped: Arc<OnceLock<(Stop, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
@@ -169,7 +173,7 @@ impl Executor {
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
     pub(super) fn run(&self, job: &Job) -> Result<Exit> {
-        let exit = job.run(&self.options, || {
+        let exit = job.run(&self.options, self.measures_load, || {
             let (cause, since) = self.stopped()?;
             Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
         })?;
@@ -185,21 +189,19 @@ impl Executor {
         self.run(&Job::of_plan(plan, directory, "")?)?.outcome()
     }
 
-    /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the anomaly `kind`.
-    /// With `crash`, only a crash with that signature counts.
+    /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the failure with
+    /// this `signature`.
     pub(super) fn count_anomaly(
         &self,
         plan: &Plan,
-        kind: &Kind,
-        crash: Option<&str>,
+        signature: &Signature,
         times: usize,
         scratch: &Path,
     ) -> Result<usize> {
         let (executor, mut count) = (Executor { jobs: Some(times), ..self.clone() }, 0);
         let run = |number: &usize| self.run_plan(plan, &scratch.join(number.to_string()));
         let on_result = |_, outcome: Outcome| {
-            count +=
-                usize::from(outcome.shows(kind) && crash.is_none_or(|it| outcome.has_crash(it)));
+            count += usize::from(outcome.shows(signature));
             Ok(())
         };
         executor.for_each_with_status(0..times, run, on_result, |_, _| {})?;

@@ -21,13 +21,14 @@ use results::{RunDirectory, Summary};
 use sandbox::isolation::fork_setup;
 
 use super::POLL_INTERVAL;
+use super::server_load::ServerLoad;
 use super::stop::Stop;
 use crate::plan::Plan;
 use crate::trials::outcome::Outcome;
 use crate::trials::{read, write_yaml};
 
 /// The environment variable that marks the process of a job.
-pub(crate) const CHILD_VARIABLE: &str = "SCHISM_CHILD";
+const CHILD_VARIABLE: &str = "SCHISM_CHILD";
 /// How long to wait for the descendants of a killed run, which the kernel kills in turn.
 const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -54,6 +55,8 @@ pub(crate) struct Exit {
     pub(crate) error: String,
     /// Whether its exit code is that of a verdict.
     pub(crate) has_exited_with_verdict: bool,
+    /// Whether its servers were measured, and used too little of the machine to slow it down.
+    pub(crate) had_light_load: bool,
     /// Whether a run or benchmark has written its verdict.
     has_report: bool,
     stop: Option<Stop>,
@@ -75,10 +78,15 @@ impl Job {
     pub(super) fn run(
         &self,
         options: &[String],
+        measures_load: bool,
         poll_stop: impl Fn() -> Option<(Stop, bool)>,
     ) -> Result<Exit> {
         let (begun, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
+        let mut load = measures_load.then(|| ServerLoad::below(child.id()));
         let exit = loop {
+            if let Some(load) = &mut load {
+                load.sample();
+            }
             if let Some(exit) = child.try_wait().context("failed to wait for a run")? {
                 break exit;
             }
@@ -94,7 +102,8 @@ impl Job {
         if exit.code().is_none() {
             self.wait_for_descendants();
         }
-        Ok(self.read_exit(exit, stop, begun.elapsed()))
+        let had_light_load = load.is_some_and(|it| it.is_light());
+        Ok(Exit { had_light_load, ..self.read_exit(exit, stop, begun.elapsed()) })
     }
 
     fn spawn(&self, options: &[String]) -> Result<Child> {
@@ -125,7 +134,7 @@ impl Job {
     }
 
     /// Returns what the process has printed, or the end of a flood.
-    pub(crate) fn read_output(&self) -> std::io::Result<String> {
+    fn read_output(&self) -> std::io::Result<String> {
         logs::tail(&self.output(), 1 << 20)
     }
 
@@ -163,6 +172,7 @@ impl Job {
             results,
             error,
             has_exited_with_verdict: matches!(exit.code(), Some(0..=2)),
+            had_light_load: false,
             has_report: report.is_some(),
             stop,
             directory,
@@ -194,6 +204,7 @@ impl Exit {
         Ok(Outcome {
             verdict,
             findings,
+            symptoms: summary.anomalies,
             known: summary.known,
             operations,
             took: self.took,

@@ -2,17 +2,16 @@
 //!
 //! Only the first run of each bug, and of each reason for no verdict, keeps its directory.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use checker::{Finding, Verdict};
 use results::batch::Scope;
-use results::explore::{Bug, Undecided};
+use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
+use xxhash_rust::xxh3::xxh3_64;
 
-use super::symptom::{Symptom, fingerprint, recognise, symptoms};
 use super::{Explorer, State, shapes};
 use crate::plan::Plan;
 use crate::plan::targets::Capability;
@@ -41,13 +40,9 @@ impl Attempt {
         let summary: Summary = read(&run.summary())?;
         self.count_coverage(&run, &summary, state);
         state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
-        // Saved explorations do not name the default target.
-        let mut target = self.plan.suite.cluster.target_name();
-        if target == crate::targets::bundled::NAME {
-            target.clear();
-        }
         let unlisted = outcome.unlisted();
-        let symptoms = symptoms(&target, &unlisted);
+        let symptoms =
+            BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
         let open = unlisted.iter().filter(|it| it.verdict != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
@@ -84,7 +79,9 @@ impl Attempt {
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
-        let name = format!("{ERROR}{}", fingerprint(cause));
+        let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
+        let constant: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
+        let name = format!("{ERROR}{:08x}", xxh3_64(constant.as_bytes()) >> 32);
         self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
     }
 
@@ -106,24 +103,21 @@ impl Attempt {
 
     fn count_bug(
         &self,
-        symptoms: &[Symptom],
+        symptoms: &[BugSymptom],
         (outcome, info): (&Outcome, RunInfo),
         explorer: &Explorer,
         state: &mut State,
     ) -> Result<()> {
-        let named = symptoms.iter().map(|it| (it.fingerprint.clone(), it.kind.to_string()));
-        let Symptom { kind, fingerprint, because, .. } =
-            match recognise(symptoms, &state.results.bugs) {
-                Err(new) => new,
-                Ok(index) => {
-                    let known = &mut state.results.bugs[index];
-                    known.runs += 1;
-                    known.anomalies.extend(named.map(|(_, name)| name));
-                    return Ok(());
-                }
-            };
-        let directory = format!("bugs/{fingerprint}");
-        let run = keep(&outcome.directory, &explorer.home.join(&directory))?;
+        let bug = match BugSymptom::recognise(symptoms, &state.results.bugs) {
+            Err(new) => Bug::named_after(new, symptoms),
+            Ok(index) => {
+                let known = &mut state.results.bugs[index];
+                known.runs += 1;
+                known.anomalies.extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
+                return Ok(());
+            }
+        };
+        let run = keep(&outcome.directory, &explorer.home.join(&bug.directory))?;
         let repeat = explorer.replay_command(&run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
         results::render_with_known(
@@ -134,21 +128,12 @@ impl Attempt {
             &self.plan.suite.known_failures,
         )?;
         state.results.bugs.push(Bug {
-            fingerprint: fingerprint.clone(),
-            anomaly: kind.anomaly.clone(),
-            checker: kind.checker.clone(),
-            because: because.clone(),
-            symptoms: named.collect(),
-            anomalies: BTreeSet::new(),
             setting: self.plan.headline(),
             found_after_ms: state.results.duration_ms,
-            runs: 1,
-            directory,
             options: Some(explorer.executor.options.clone()),
             repeat,
-            replays: None,
-            smallest: None,
             suggestion: results::known::suggest(&outcome.unlisted()),
+            ..bug
         });
         Ok(())
     }
@@ -170,6 +155,12 @@ impl Attempt {
         state.results.undecided.push(Undecided { why, runs: 1, directory });
         Ok(())
     }
+}
+
+/// Returns the name of the servers in fingerprints, which omit the default target.
+pub(super) fn target_of(plan: &Plan) -> String {
+    let name = plan.suite.cluster.target_name();
+    if name == crate::targets::bundled::NAME { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.

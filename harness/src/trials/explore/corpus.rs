@@ -22,13 +22,13 @@ const RECIPES_MAX: usize = 4;
 /// Log lines with random words would add marks without end.
 const MARKS_MAX: usize = 2000;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Corpus {
     runs: u64,
     marks: BTreeMap<String, Reached>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 struct Reached {
     runs: u64,
     /// How many runs were varied from these recipes.
@@ -49,6 +49,35 @@ impl Corpus {
             reached.runs += 1;
             reached.recipes.push_front(recipe.clone());
             reached.recipes.truncate(RECIPES_MAX);
+        }
+    }
+
+    pub(super) fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    /// Removes what this corpus has inherited from `base`.
+    pub(super) fn subtract(&mut self, base: &Corpus) {
+        self.runs = self.runs.saturating_sub(base.runs);
+        for (mark, inherited) in &base.marks {
+            let Some(own) = self.marks.get_mut(mark) else { continue };
+            own.runs = own.runs.saturating_sub(inherited.runs);
+            own.variations = own.variations.saturating_sub(inherited.variations);
+            own.recipes.retain(|it| !inherited.recipes.contains(it));
+        }
+    }
+
+    /// Adds the runs of `other`. Its recipes take turns with those that are here.
+    pub(super) fn merge(&mut self, other: Corpus) {
+        self.runs += other.runs;
+        for (mark, added) in other.marks {
+            if self.marks.len() < MARKS_MAX || self.marks.contains_key(&mark) {
+                let own = self.marks.entry(mark).or_default();
+                own.runs += added.runs;
+                own.variations += added.variations;
+                let recipes = added.recipes.into_iter().interleave(own.recipes.drain(..));
+                own.recipes = recipes.unique().take(RECIPES_MAX).collect();
+            }
         }
     }
 

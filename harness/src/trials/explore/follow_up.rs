@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use checker::Crashes;
+use checker::Signature;
 use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
+use crate::trials::read_plan;
 use crate::trials::shrink::{Shrink, Wanted, faults_of, told};
-use crate::trials::{Kind, read_plan};
 
 /// How often a plan is run to see whether it shows the bug.
 const TRIES: usize = 3;
@@ -17,8 +17,6 @@ const TRIES: usize = 3;
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
 /// The shrunk plan, in the directory of its bug.
 const SMALLEST: &str = "smallest.yaml";
-/// The start of [`Bug::smallest`] if the plan was not shrunk.
-const NOT_SHRUNK: &str = "no: ";
 
 /// The result of one step.
 pub(super) enum FollowUp {
@@ -53,7 +51,7 @@ impl FollowUp {
         match self {
             FollowUp::Repeated(replays) => bug.replays = Some(replays),
             FollowUp::Shrunk(left) => bug.smallest = Some(left),
-            FollowUp::NotShrunk(why) => bug.smallest = Some(format!("{NOT_SHRUNK}{why}")),
+            FollowUp::NotShrunk(why) => bug.smallest = Some(format!("{}{why}", Bug::NOT_SHRUNK)),
         }
         bug.repeat = repeat_command(bug, explorer);
     }
@@ -62,11 +60,15 @@ impl FollowUp {
 /// Returns the command that shows `bug` again from the working directory of this call.
 pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
-    let is_shrunk = bug.smallest.as_ref().is_some_and(|it| !it.starts_with(NOT_SHRUNK));
     let directory = explorer.home.join(&bug.directory);
-    let plan = if is_shrunk && directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
+    let plan =
+        if bug.is_shrunk() && directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
     let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
     explorer.with_options_of(bug).replay_command(&directory.join(plan)) + times
+}
+
+fn signature(bug: &Bug) -> &Signature {
+    &bug.first_run[0].symptom.signature
 }
 
 fn is_frequent(replays: Replays) -> bool {
@@ -75,12 +77,9 @@ fn is_frequent(replays: Replays) -> bool {
 
 fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
-    let kind = Kind { checker: bug.checker.clone(), anomaly: bug.anomaly.clone() };
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
-    let crash = Crashes::signature(&bug.because);
     // Replays side by side would slow the runs of the search, which have deadlines.
-    let replay =
-        |_| explorer.run_executor().count_anomaly(&plan, &kind, crash.as_deref(), 1, &scratch);
+    let replay = |_| explorer.run_executor().count_anomaly(&plan, signature(bug), 1, &scratch);
     let shown = (0..TRIES).map(replay).sum::<Result<usize>>()?;
     Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
 }
@@ -90,13 +89,12 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let shrink = Shrink {
         tries: TRIES,
         was_replayed: true,
-        crash: Crashes::signature(&bug.because),
         deadline: Instant::now() + SHRINK_BUDGET,
         out: run.path().join(SMALLEST),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         executor: explorer.executor.clone(),
     };
-    let wanted = Wanted { checker: Some(&bug.checker), anomaly: Some(&bug.anomaly) };
+    let wanted = Wanted { checker: None, signature: Some(signature(bug)) };
     let plan = shrink.carry_out(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

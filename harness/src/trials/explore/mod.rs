@@ -16,10 +16,12 @@
 mod attempt;
 mod corpus;
 mod follow_up;
+mod merge;
+mod run_numbers;
 mod shapes;
+mod shard;
 pub(crate) mod space;
 mod state;
-mod symptom;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,16 +31,20 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use itertools::Itertools as _;
+use results::batch::Scope;
 use results::explore::Bug;
 
+pub(crate) use merge::Parts;
 pub(crate) use state::{State, lock};
 
 use crate::plan::aliases;
 use crate::run::progress::status_line;
+use crate::trials::batch::Shard;
 use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
 use crate::trials::{Outcome, Seeds};
 use attempt::Attempt;
 use follow_up::FollowUp;
+use run_numbers::RunNumbers;
 
 /// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
 const IDLE_MIN: f64 = 0.15;
@@ -69,13 +75,10 @@ impl Explorer {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
-        // The exploration may have been moved, or begun in another working directory.
-        for bug in &mut state.results.bugs {
-            bug.repeat = follow_up::repeat_command(bug, self);
-        }
+        self.update_commands(state);
         let earlier_runs = state.results.runs();
         if let Some(seeds) = self.seeds {
-            state.drawn = seeds.first.wrapping_sub(1);
+            state.numbers = RunNumbers::starting_at(seeds.first);
         }
         state.save(&self.home)?;
         let (begun, earlier_ms) = (Instant::now(), state.results.duration_ms);
@@ -88,6 +91,19 @@ impl Explorer {
         }
         let _ = fs::remove_dir_all(self.scratch());
         state.save(&self.home).and(ended)
+    }
+
+    /// Writes the commands anew, because the exploration may have been moved, or begun in another working directory.
+    fn update_commands(&self, state: &mut State) {
+        state.results.resume = self.command_for("explore --resume", &self.home);
+        for bug in state.results.bugs.iter_mut().filter(|it| self.has_files_of(it)) {
+            bug.repeat = follow_up::repeat_command(bug, self);
+        }
+    }
+
+    /// Of the shards of a round, only one has the files of an earlier bug.
+    fn has_files_of(&self, bug: &Bug) -> bool {
+        self.home.join(&bug.directory).is_dir()
     }
 
     /// Returns this call with the options under which `bug` was found. On another tier, it may not return.
@@ -117,7 +133,7 @@ impl Explorer {
     }
 
     /// Returns a command that the user can paste into a shell.
-    pub(crate) fn command_for(&self, words: &str, path: &Path) -> String {
+    fn command_for(&self, words: &str, path: &Path) -> String {
         let path = results::shell_word(path);
         [&self.command, words, &path]
             .into_iter()
@@ -145,6 +161,9 @@ impl<'s> Search<'s> {
 
     fn execute(&self) -> Result<()> {
         let opening = &space::Opening::of(&self.state().space);
+        let mut scope = Scope::default();
+        scope.not_checked.clone_from(&opening.not_checked);
+        self.state().results.scope.merge(&scope);
         let result = std::thread::scope(|scope| {
             let (run_ended, ended_runs) = mpsc::channel();
             scope.spawn(move || self.follow_up(opening, &ended_runs));
@@ -166,10 +185,10 @@ impl<'s> Search<'s> {
         for note in &opening.notes {
             (explorer.report)(note);
         }
-        let attempts = (0..explorer.seeds.map_or(u64::MAX, Seeds::count)).map(|_| {
-            let mut state = self.state();
-            let (plan, choices) = state.draw(opening);
-            Attempt { plan, choices, scratch: explorer.scratch().join(state.drawn.to_string()) }
+        let shard = self.state().shard.unwrap_or(Shard::WHOLE);
+        let attempts = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
+            let (number, plan, choices) = self.state().draw(opening);
+            Attempt { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
         let work = |attempt: &Attempt| match executor.run_plan(&attempt.plan, &attempt.scratch) {
             Err(error) if error.is::<Stop>() => Err(error),
@@ -219,11 +238,16 @@ impl<'s> Search<'s> {
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
     fn follow_up(&self, opening: &space::Opening, ended_runs: &Receiver<()>) {
         // The opening finds the most bugs for its time, so it has the machine to itself.
-        let is_opening = || self.state().results.runs() < opening.recipes.len() as u64;
+        let shard = self.state().shard.unwrap_or(Shard::WHOLE);
+        let own = (0..opening.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
+        let is_opening = || self.state().corpus.runs() < own;
         while is_opening() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
-            let open = bugs.iter().enumerate().filter(|(_, bug)| bug.smallest.is_none());
+            let open = bugs
+                .iter()
+                .enumerate()
+                .filter(|(_, bug)| bug.smallest.is_none() && self.explorer.has_files_of(bug));
             // To repeat a bug is quick, and so comes before shrinking another.
             if let Some((index, bug)) = open.min_by_key(|(_, bug)| bug.replays.is_some()) {
                 let Some(step) = FollowUp::next(bug, self.explorer) else { return };

@@ -1,41 +1,74 @@
 //! All that an exploration knows, as its directory keeps it between two calls.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use results::explore::Exploration;
+use checker::{Anomaly, Finding, Verdict};
+use results::explore::{Bug, BugSymptom, Exploration};
+use results::{RunDirectory, Symptom};
 use serde::{Deserialize, Serialize};
 
+use super::attempt::target_of;
 use super::corpus::Corpus;
+use super::run_numbers::RunNumbers;
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
+use crate::trials::batch::Shard;
 use crate::trials::explore::space::{Choices, Opening, Space};
-use crate::trials::read;
+use crate::trials::{read, read_plan};
 
-const FORMAT: u64 = 1;
+/// The newest format. Format 2 adds shards, and a state without their fields is written in format 1.
+const FORMAT: u64 = 2;
 
 /// The content of `explore.json`.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct State {
-    format: u64,
+    /// The runs of this directory. The bugs include those of `base`.
     pub(crate) results: Exploration,
     pub(super) space: Space,
-    /// The number of runs that were drawn, finished or not.
-    pub(super) drawn: u64,
+    #[serde(flatten)]
+    pub(super) numbers: RunNumbers,
+    /// It includes that of `base`.
     pub(super) corpus: Corpus,
+    /// The IDs of the calls whose runs `results` counts, by which a merge counts each once.
+    #[serde(default)]
+    pub(super) calls: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) shard: Option<Shard>,
+    /// The exploration that this shard and its siblings continue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) base: Option<Box<State>>,
 }
 
 impl State {
     pub(crate) const FILE: &str = "explore.json";
 
-    pub(crate) fn new(space: Space, seed: u64) -> State {
-        let results = Exploration { name: space.name(), seed, ..Exploration::default() };
-        State { format: FORMAT, results, space, drawn: 0, corpus: Corpus::default() }
+    pub(crate) fn new(space: Space, seed: u64, shard: Option<Shard>) -> State {
+        State {
+            results: Exploration { name: space.name(), seed, ..Exploration::default() },
+            space,
+            numbers: RunNumbers::default(),
+            corpus: Corpus::default(),
+            calls: BTreeSet::new(),
+            shard,
+            base: None,
+        }
     }
 
-    /// Reads the state of the exploration in `home`.
+    /// Reads the state of the exploration in `home`, in order to continue it.
     pub(crate) fn load(home: &Path) -> Result<State> {
+        let mut state = State::read(home)?;
+        state.space.validate()?;
+        for bug in state.results.bugs.iter_mut().filter(|it| it.first_run.is_empty()) {
+            add_signature(bug, &home.join(&bug.directory));
+        }
+        Ok(state)
+    }
+
+    /// Reads the state in `home`. This machine need not be able to run its suites.
+    pub(super) fn read(home: &Path) -> Result<State> {
         #[derive(Deserialize)]
         struct Head {
             format: u64,
@@ -43,13 +76,11 @@ impl State {
         let file = home.join(State::FILE);
         let Head { format } = read(&file)?;
         ensure!(
-            format == FORMAT,
-            "{} has format {format}; this release reads {FORMAT}",
+            (1..=FORMAT).contains(&format),
+            "{} has format {format}; this release reads formats up to {FORMAT}",
             file.display()
         );
-        let state: State = read(&file)?;
-        state.space.validate()?;
-        Ok(state)
+        read(&file)
     }
 
     /// Gives another chance to what failed in earlier calls, whose cause may be mended.
@@ -63,26 +94,55 @@ impl State {
 
     /// Writes the state, and the reports that follow from it.
     pub(super) fn save(&self, home: &Path) -> Result<()> {
-        results::write_report(
-            &home.join(State::FILE),
-            format!("{:#}", serde_json::to_value(self)?).as_bytes(),
-        )?;
+        let mut file = serde_json::to_value(self)?;
+        let is_divided = self.shard.is_some() || !self.numbers.ahead.is_empty();
+        file["format"] = if is_divided { FORMAT } else { 1 }.into();
+        results::write_report(&home.join(State::FILE), format!("{file:#}").as_bytes())?;
         Ok(self.results.write(home)?)
     }
 
-    /// Draws the next run.
-    pub(super) fn draw(&mut self, opening: &Opening) -> (Plan, Choices) {
-        self.drawn = self.drawn.wrapping_add(1);
-        let mut rng = Seed(self.results.seed).stream(&format!("explore/{}", self.drawn));
-        let mut choices =
-            if let Some(recipe) = opening.recipes.get(self.drawn.wrapping_sub(1) as usize) {
-                Choices::following(rng, recipe.clone())
-            } else {
-                let parent = self.corpus.parent(&mut rng);
-                Choices::new(rng, parent)
-            };
-        (self.space.draw(&mut choices), choices)
+    /// Draws the next run, and returns it with its number.
+    pub(super) fn draw(&mut self, opening: &Opening) -> (u64, Plan, Choices) {
+        let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
+        let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
+        let mut choices = if let Some(recipe) = opening.recipes.get(number.wrapping_sub(1) as usize)
+        {
+            Choices::following(rng, recipe.clone())
+        } else {
+            let parent = self.corpus.parent(&mut rng);
+            Choices::new(rng, parent)
+        };
+        (number, self.space.draw(&mut choices), choices)
     }
+}
+
+/// Gives a bug of an earlier release its signature, from what is left of its first `run`.
+fn add_signature(bug: &mut Bug, run: &Path) {
+    let run = RunDirectory::open(run).ok();
+    let history = run.as_ref().and_then(|it| results::load_history(&it.history()).ok());
+    let target = run.as_ref().and_then(|it| read_plan(&it.plan()).ok()).map(|it| target_of(&it));
+    let saved = run.and_then(|it| results::load_findings(&it).ok()).unwrap_or_default();
+    let mut anomalies = saved.into_iter().flat_map(|it| it.anomalies);
+    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| Anomaly {
+        name: bug.anomaly.clone(),
+        key: None,
+        witness: Vec::new(),
+        because: bug.because.clone(),
+        cycle: Vec::new(),
+    });
+    let findings = [Finding {
+        checker: bug.checker.clone(),
+        keyspace: None,
+        verdict: Verdict::Invalid,
+        summary: String::new(),
+        anomalies: vec![anomaly],
+        levels: Vec::new(),
+    }];
+    let symptoms = Symptom::all(&findings, history.as_ref(), None);
+    bug.first_run = BugSymptom::all(&target.unwrap_or_default(), &symptoms, &findings);
+    let name = bug.symptoms.remove(&bug.fingerprint).unwrap_or_default();
+    bug.fingerprint.clone_from(&bug.first_run[0].fingerprint);
+    bug.symptoms.insert(bug.fingerprint.clone(), name);
 }
 
 /// Keeps other processes from exploring in `home`, until the result is dropped.

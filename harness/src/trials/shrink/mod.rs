@@ -38,13 +38,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use checker::shrink::minimal;
-use checker::{Anomaly, Crashes, Finding, History};
-use results::RunDirectory;
+use checker::{Anomaly, Finding, History, Signature};
+use results::known::KnownOutcome;
+use results::{RunDirectory, Symptom};
 
 use crate::plan::Plan;
 use crate::plan::schedule::PlannedFault;
 use crate::trials;
-use crate::trials::Kind;
 use crate::trials::executor::{Executor, Stop};
 use rates::Rate;
 use scenario::scenario_of;
@@ -68,8 +68,6 @@ pub(crate) struct Shrink {
     pub(crate) tries: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
     pub(crate) was_replayed: bool,
-    /// The [signature](Crashes::signature) to keep, if the anomaly is a crash. `None`: the first one.
-    pub(crate) crash: Option<String>,
     /// When to stop.
     pub(crate) deadline: Instant,
     /// File for the smallest plan so far, which is thus kept if the search is interrupted.
@@ -83,17 +81,17 @@ pub(crate) struct Shrink {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted<'w> {
     pub(crate) checker: Option<&'w str>,
-    pub(crate) anomaly: Option<&'w str>,
+    pub(crate) signature: Option<&'w Signature>,
 }
 
 impl Wanted<'_> {
-    /// Returns the first of `kinds` that is wanted, if possible one of the `preferred` checker.
-    fn among<'k>(self, kinds: &'k [Kind], preferred: Option<&str>) -> Option<&'k Kind> {
-        let wanted = kinds.iter().filter(|kind| {
-            self.checker.is_none_or(|it| it == kind.checker)
-                && self.anomaly.is_none_or(|it| it == kind.anomaly)
+    /// Returns the first of `all` that is wanted, if possible one of the `preferred` checker.
+    fn among<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
+        let wanted = all.iter().filter(|own| {
+            self.checker.is_none_or(|it| it == own.checker)
+                && self.signature.is_none_or(|it| it == *own)
         });
-        wanted.min_by_key(|kind| Some(kind.checker.as_str()) != preferred)
+        wanted.min_by_key(|it| Some(it.checker.as_str()) != preferred)
     }
 }
 
@@ -102,7 +100,7 @@ impl Wanted<'_> {
 pub(crate) struct Smallest {
     pub(crate) plan: Plan,
     /// The anomaly that the plan shows.
-    pub(crate) kind: Kind,
+    pub(crate) kind: Signature,
     pub(crate) rate: Rate,
 }
 
@@ -115,8 +113,7 @@ pub(crate) struct NoViolation(String);
 struct Search<'s> {
     how: &'s Shrink,
     plan: Plan,
-    kind: Kind,
-    crash: Option<String>,
+    kind: Signature,
     copies: u32,
     /// Whether a single script showed the anomaly in every run. Smaller ones must then do so too, because
     /// no copies make up for a race.
@@ -142,19 +139,19 @@ impl Shrink {
     ) -> Result<Smallest> {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = trials::read(&directory.findings())?;
+        let history = crate::run::judge::read_history(&directory.history())?;
         // A new bug comes before the known ones.
-        let known =
-            results::known::KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
-        let unlisted = known.map(|it| it.unlisted(&findings)).unwrap_or_default();
-        let kinds = trials::kinds(&[&unlisted[..], &findings].concat());
+        let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
+        let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
+        let kinds: Vec<_> = symptoms.into_iter().map(|it| it.signature).collect();
         let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
             return Err(
                 NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
             );
         };
+        let unlisted = known.map(|it| it.unlisted(&findings)).unwrap_or_default();
         let anomalies = alike(&findings, &unlisted, &kind);
-        let history = crate::run::judge::read_history(&directory.history())?;
         tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| scenario_of(it).is_some());
@@ -162,7 +159,6 @@ impl Shrink {
             how: self,
             plan,
             kind,
-            crash: self.crash.clone().or_else(|| Crashes::signature(&anomalies.first()?.because)),
             copies: COPIES,
             is_reliable: false,
             halved: None,
@@ -196,7 +192,7 @@ fn by(checker: Option<&str>) -> String {
 }
 
 /// Returns the anomalies of this kind, the `unlisted` ones and those with the fewest operations first.
-fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Kind) -> Vec<Anomaly> {
+fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Signature) -> Vec<Anomaly> {
     let of_checker = findings.iter().filter(|finding| finding.checker == kind.checker);
     let anomalies = of_checker.flat_map(|finding| &finding.anomalies);
     let mut alike: Vec<Anomaly> =
@@ -357,7 +353,7 @@ mod tests {
             anomalies: causes.iter().map(crash).collect(),
             levels: Vec::new(),
         };
-        let kind = Kind { checker: "crashes".into(), anomaly: "crash".into() };
+        let kind = Signature::new("crashes", "crash");
         let sorted = alike(&[finding(&["known", "new"])], &[finding(&["new"])], &kind);
         assert_eq!(sorted[0].because, "new");
     }
@@ -365,9 +361,10 @@ mod tests {
     #[test]
     fn the_wanted_anomaly_is_shrunk_and_otherwise_that_of_the_preferred_checker() {
         let kinds = [("a", "x"), ("b", "y"), ("b", "z")]
-            .map(|(checker, anomaly)| Kind { checker: checker.into(), anomaly: anomaly.into() });
-        let chosen = |checker, anomaly, preferred| {
-            Wanted { checker, anomaly }.among(&kinds, preferred).map(|kind| kind.anomaly.as_str())
+            .map(|(checker, anomaly)| Signature::new(checker, anomaly));
+        let chosen = |checker, anomaly: Option<&str>, preferred| {
+            let signature = kinds.iter().find(|it| Some(&*it.anomaly) == anomaly);
+            Wanted { checker, signature }.among(&kinds, preferred).map(|kind| kind.anomaly.as_str())
         };
         assert_eq!(chosen(None, None, None), Some("x"));
         assert_eq!(chosen(None, None, Some("b")), Some("y"));

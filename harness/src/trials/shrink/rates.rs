@@ -51,7 +51,6 @@ impl Search<'_> {
         let result = self.how.executor.count_anomaly(
             plan,
             &self.kind,
-            self.crash.as_deref(),
             runs,
             &self.how.scratch.join(number.to_string()),
         );

@@ -23,13 +23,13 @@ const RATE_OF_TARGETS: u32 = 500;
 #[command(next_help_heading = "Configurations (lists are separated by commas)")]
 pub(crate) struct Axes {
     /// Replicas of each key
-    #[arg(long, value_delimiter = ',', default_value = "3", value_parser = value_parser!(u8).range(1..))]
+    #[arg(short, long, value_delimiter = ',', default_value = "3", value_parser = value_parser!(u8).range(1..))]
     n: Vec<u8>,
     /// Replies that a read waits for [default: 1 to N]
-    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
+    #[arg(short, long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
     r: Vec<u8>,
     /// Acknowledgements that a write waits for [default: 1 to N]
-    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
+    #[arg(short, long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
     w: Vec<u8>,
     /// Quorum type: strict, sloppy
     #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = named::<Quorum>)]

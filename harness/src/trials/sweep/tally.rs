@@ -187,6 +187,7 @@ pub(super) mod tests {
             levels: Vec::new(),
         };
         Outcome {
+            symptoms: Vec::new(),
             verdict: Verdict::worst(verdicts.iter().map(|it| it.1)),
             findings: verdicts.iter().map(finding).collect(),
             operations: 1,

@@ -103,3 +103,65 @@ fn a_matching_snapshot_lists_what_it_has_not_checked() {
         assert_has(&here.schism(&format!("{CHECK} --fail-on-not-checked"), code).both(), text);
     }
 }
+
+#[test]
+fn a_directory_of_histories_is_compared_with_a_directory_of_snapshots() {
+    const CHECK_ALL: &str = "check all --snapshot snapshots/";
+    let here = Workspace::empty();
+    for name in ["a.edn", "more/a.edn", "b.edn"] {
+        here.write(&format!("all/{name}"), STALE);
+    }
+    here.write("all/README.md", "These are histories.");
+    assert_has(&here.schism("check all --snapshot one.snap", 254).err, "a directory");
+    assert_eq!(here.schism(CHECK_ALL, 1).err.matches("does not exist").count(), 3);
+    here.schism(&format!("{CHECK_ALL} --update-snapshot"), 0);
+    let printed = here.schism(CHECK_ALL, 0).both();
+    assert_eq!(
+        (printed.lines().count(), printed.matches(".snap matches.").count()),
+        (3, 3),
+        "{printed}"
+    );
+
+    // A later match must not clear an earlier difference.
+    here.write("snapshots/a.edn.snap", "schism snapshot 2\nverdict: valid\n");
+    here.schism(&format!("{CHECK_ALL} --results out"), 1);
+    assert_eq!(here.totals("out"), "2 invalid, 2 known, 2 valid");
+
+    std::fs::remove_file(here.path("all/a.edn")).unwrap();
+    here.write("snapshots/of-insta.snap", "---\nsource: a.rs\n---\n");
+    here.schism("check all/b.edn --snapshot snapshots --update-snapshot", 0);
+    assert_has(&here.schism(CHECK_ALL, 1).err, "snapshots/a.edn.snap is left over");
+    here.write("all/broken.edn", "{");
+    here.schism(&format!("{CHECK_ALL} --update-snapshot"), 254);
+    assert!(here.path("snapshots/a.edn.snap").exists());
+    std::fs::remove_file(here.path("all/broken.edn")).unwrap();
+    here.schism(&format!("{CHECK_ALL} --update-snapshot"), 0);
+    assert_eq!(here.list("snapshots"), ["b.edn.snap", "more", "of-insta.snap"]);
+
+    here.write("snapshots/suite/seed-1.snap", &here.read("snapshots/b.edn.snap"));
+    for name in ["elsewhere/history.edn", "elsewhere/c.edn"] {
+        here.write(name, &here.read("all/b.edn"));
+    }
+    std::os::unix::fs::symlink("../elsewhere", here.path("all/linked")).unwrap();
+    std::os::unix::fs::symlink("../all", here.path("elsewhere/back")).unwrap();
+    here.schism(&format!("{CHECK_ALL} --update-snapshot"), 0);
+    assert_eq!(here.list("snapshots/linked"), ["c.edn.snap", "history.edn.snap"]);
+    assert_eq!(here.list("snapshots/suite"), ["seed-1.snap"]);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn each_seed_of_a_batch_has_its_snapshot() {
+    let here = Workspace::new();
+    let run = |options: &str, code| {
+        here.schism(&format!("run bad.yaml --snapshot all/ {options}"), code).both()
+    };
+    assert_has(&run("", 254), "needs --seeds");
+    assert_has(&run("--seeds 2", 1), "all/bad/seed-2.snap does not exist");
+    run("--seeds 2 --update-snapshot", 0);
+    assert_has(&run("--seeds 2", 0), "2 runs: 2 known");
+    assert_has(&run("--seeds 1 --results fewer", 1), "all/bad/seed-2.snap is left over");
+    here.schism("merge fewer", 1);
+    here.suite("bad", "200ms", "true");
+    assert_has(&run("--seed 1", 1), "+verdict: valid");
+}

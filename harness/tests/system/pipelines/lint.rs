@@ -50,8 +50,7 @@ fn shellcheck_accepts_every_script_and_every_step() {
         "steps.sh",
         &format!("#!/bin/bash\n{}\n", itertools::join(steps.map(|it| format!("({it})")), "\n")),
     );
-    let script =
-        r#"shellcheck steps.sh "$1"/action/*.sh "$1"/examples/pipelines/*.sh "$1"/../.ci/*"#;
+    let script = r#"shellcheck steps.sh "$1"/action/*.sh "$1"/examples/pipelines/*.sh "$1"/kubernetes/*.sh "$1"/../.ci/*"#;
     expect(here.program("sh").args(["-c", script, "sh"]).arg(project("ci")), 0);
 }
 

@@ -3,11 +3,13 @@
 mod action;
 mod batches;
 mod commands;
+mod explorations;
 mod github;
 mod install;
 mod lint;
 mod merges;
 mod package;
 mod results;
+mod retries;
 mod runner;
 mod stops;

@@ -28,8 +28,8 @@ fn suites() -> Vec<(PathBuf, Value)> {
         .into();
     let mut suites = Vec::new();
     while let Some(path) = open.pop() {
-        if path.ends_with("examples/library") {
-            // Its suites name a target, a workload and a fault of that crate.
+        if path.ends_with("examples/library") || path.ends_with("examples/kubernetes") {
+            // The suites of one name a target, a workload and a fault of its crate. The other has manifests.
             continue;
         }
         if path.is_dir() {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{Anomaly, FaultWindow, Finding, Function, History, Operation};
+use checker::{Anomaly, AnomalyKind, FaultWindow, Finding, Function, History, Operation};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ use super::KeyContext;
 use crate::text::table::Table;
 use crate::text::{display_name, printable, quantity};
 
-const LOSSES: [&str; 2] = ["lost acknowledged write", "lost element"];
+const LOSSES: [&str; 2] = [AnomalyKind::LostAcknowledgedWrite.id(), AnomalyKind::LostElement.id()];
 const ROWS_MAX: usize = 12;
 
 /// The lost updates of a run, in groups. Each key counts with the update of its counterexample.

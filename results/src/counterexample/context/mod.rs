@@ -9,7 +9,9 @@ mod losses;
 mod reads;
 mod text;
 
-use checker::{Anomaly, FaultWindow, Finding, Function, History, Operation, Outcome, Rounds};
+use checker::{
+    Anomaly, AnomalyKind, FaultWindow, Finding, Function, History, Operation, Outcome, Rounds,
+};
 use serde::{Deserialize, Serialize};
 
 use self::extent::Extent;
@@ -18,8 +20,11 @@ use self::reads::{Reads, is_read, stored};
 use super::anomalies::{ON_A_PAGE, Selection};
 
 /// The anomalies in which a read has missed an acknowledged update.
-pub(super) const MISSED_UPDATES: [&str; 3] =
-    ["stale read", "lost acknowledged write", "lost element"];
+pub(super) const MISSED_UPDATES: [&str; 3] = [
+    AnomalyKind::StaleRead.id(),
+    AnomalyKind::LostAcknowledgedWrite.id(),
+    AnomalyKind::LostElement.id(),
+];
 const INDETERMINATE_MAX: usize = 4;
 
 /// What happened to the key of a counterexample between its last good read and the violation.

@@ -9,6 +9,7 @@ use crate::text::table::Table;
 use crate::text::{printable, quantity, wording};
 
 const ERROR_CHARS_MAX: usize = 100;
+const NOT_RETURNED: &str = ", and no later read returned it before the next overwrite";
 
 impl KeyContext {
     pub(crate) fn heading(&self) -> String {
@@ -85,14 +86,12 @@ impl KeyContext {
             (true, true) if extent.is_everywhere() => format!(": {everywhere}"),
             (true, true) => format!(", and the copy on {} is unknown", list(&extent.unread)),
             (false, true) if extent.is_everywhere() => format!(
-                ", and no later read returned it: {everywhere}. A later write can hide that from \
-                 lost-writes, which checks only the final values"
+                "{NOT_RETURNED}: {everywhere}. A later write can hide that from lost-writes, \
+                 which checks only the final values"
             ),
-            (false, true) if extent.unread.is_empty() => {
-                ", and no later read returned it".to_owned()
-            }
+            (false, true) if extent.unread.is_empty() => NOT_RETURNED.to_owned(),
             (false, true) => format!(
-                ", and no later read returned it. No read shows whether {} still had it",
+                "{NOT_RETURNED}. No read shows whether {} still had it then",
                 list(&extent.unread)
             ),
         };

@@ -37,8 +37,8 @@ use self::freshness::Cost;
 pub use self::level::Level;
 pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
 use super::{Cell, Promise, Samples, Share, Sweep};
-use crate::report::render::{RenderError, json, load_history};
-use crate::run::directory::{RunDirectory, write_report};
+use crate::directory::{RunDirectory, write_report};
+use crate::report::files::{RenderError, json, load_history};
 use crate::text::display_name::sweep_fault;
 use crate::text::quantity::counted;
 

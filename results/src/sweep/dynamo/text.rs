@@ -4,8 +4,8 @@ use itertools::Itertools as _;
 
 use super::Tradeoffs;
 use super::availability::{Availability, Served};
-use crate::report::markdown::escape;
 use crate::sweep::served::{ServedTable, UNEXPECTED};
+use crate::text::markdown::escape;
 use crate::text::plain::Style;
 use crate::text::quantity::duration;
 use crate::text::table::Table;

@@ -36,6 +36,26 @@ async fn a_node_is_ready_once_it_has_caught_up_and_until_it_is_isolated() {
 }
 
 #[tokio::test]
+async fn a_restarted_node_is_ready_once_every_running_member_reaches_it() {
+    let mut fleet =
+        Fleet::start(3, "sync: never\ndefault: { policy: lww, n: 3, r: 1, w: 1 }").await;
+    let http = SocketAddr::new(fleet.client(1).ip(), 9100);
+    fleet.stop(1).await;
+    fleet.reconfigure_one(1, |config| config.metrics = Some(http));
+    fleet.cut_dialler(3, 1, true);
+    fleet.begin(1).await;
+    fleet.until_complete(&[1]).await;
+    fleet.until_info(2, "nodes_connected", "2").await;
+    wait_for_http(http, "/ready", "503", "both directions with n3").await;
+    fleet.stop(3).await;
+    wait_for_http(http, "/ready", "200", "ok").await;
+
+    fleet.begin(3).await;
+    fleet.until_info(1, "nodes_connected", "2").await;
+    wait_for_http(http, "/ready", "200", "ok").await;
+}
+
+#[tokio::test]
 #[ignore = "slow tier"]
 async fn a_node_joins_under_a_host_name_and_listens_elsewhere() {
     let mut fleet =

@@ -232,6 +232,11 @@ members: [{}]
         }
     }
 
+    /// Cuts or restores only the connections that `from` opens to `to`.
+    pub(crate) fn cut_dialler(&self, from: usize, to: usize, cut: bool) {
+        self.wires[&(from, to)].set_cut(cut);
+    }
+
     /// The primaries of `key`, then the other nodes, as told by `KV.REPLICA`.
     pub(crate) async fn primaries(&self, key: &str) -> (Vec<usize>, Vec<usize>) {
         let mut split = (Vec::new(), Vec::new());

@@ -6,6 +6,7 @@ use super::check::{CheckResult, check_operations};
 use super::counterexample::Counterexample;
 use super::history::{Completion, TypedOperation};
 use super::model::SequentialModel;
+use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, CUSTOM_MODEL, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, abbreviate, enumerate, shorten};
@@ -164,7 +165,7 @@ fn to_anomaly(counterexample: &Counterexample, ledger: &Ledger, numbers: &[u32])
     let definitions: Vec<String> = witness.iter().zip(&counterexample.rows).map(define).collect();
     let explanation = counterexample.explanation.join(" ");
     Anomaly {
-        name: "not linearizable".to_owned(),
+        name: AnomalyKind::NotLinearizable.id().to_owned(),
         key: witness.first().and_then(|operation| operation.key.clone()),
         because: format!("Let {}. {explanation}", enumerate(&definitions)),
         witness,

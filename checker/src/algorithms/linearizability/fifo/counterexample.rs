@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 
 use super::{Element, Op, QueueHistory, Violation};
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::histories::prose::count;
@@ -27,7 +28,7 @@ impl<'h> QueueHistory<'h> {
                 let sentence = format!(
                     "Then {value} was enqueued once. However it was dequeued 2 times: a contradiction."
                 );
-                witness.anomaly("double dequeue", &sentence)
+                witness.anomaly(AnomalyKind::DoubleDequeue.id(), &sentence)
             }
             Violation::Overtaking { enqueue, dequeue } => {
                 self.explain_blocked(ledger, Some(enqueue), dequeue)
@@ -71,9 +72,11 @@ impl<'h> QueueHistory<'h> {
             |enqueue| format!("takes the value that {} adds behind it", label(enqueue)),
         );
         let name = match blockers[..] {
-            [blocker] if enqueue.is_some() && blocker.delivery().is_some() => "reordered dequeue",
-            [_] => "lost element",
-            _ => "not linearizable",
+            [blocker] if enqueue.is_some() && blocker.delivery().is_some() => {
+                AnomalyKind::ReorderedDequeue.id()
+            }
+            [_] => AnomalyKind::LostElement.id(),
+            _ => AnomalyKind::NotLinearizable.id(),
         };
         let (reasons, dequeue) = (reasons.join("; "), label(dequeue));
         let sentence = format!(

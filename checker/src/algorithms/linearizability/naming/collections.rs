@@ -10,6 +10,7 @@
 //!
 //! Source: Bouajjani et al., ICALP 2015, §4 (bad patterns of queues); Jepsen's locks and queues.
 
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::event::Function;
 use crate::finding::Anomaly;
@@ -57,7 +58,7 @@ fn double(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         "Then {value} was enqueued {times}. However it was dequeued {} times: a contradiction.",
         takes.len()
     );
-    Some(witness.anomaly("double dequeue", &sentence))
+    Some(witness.anomaly(AnomalyKind::DoubleDequeue.id(), &sentence))
 }
 
 fn reordered(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
@@ -79,7 +80,7 @@ fn reordered(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
                 late.argument,
                 cast.before(late_taken, early_taken),
             );
-            witness.anomaly("reordered dequeue", &sentence)
+            witness.anomaly(AnomalyKind::ReorderedDequeue.id(), &sentence)
         })
     };
     told(a, a_taken, b, b_taken).or_else(|| told(b, b_taken, a, a_taken))
@@ -113,7 +114,7 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
                 cast.label(taken),
                 other.argument,
             );
-            return Some(witness.anomaly("reordered dequeue", &sentence));
+            return Some(witness.anomaly(AnomalyKind::ReorderedDequeue.id(), &sentence));
         }
         [empty] if empty.reply().is_some_and(crate::Value::is_nil) && put.precedes(empty) => {
             format!(
@@ -136,7 +137,7 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         ),
         _ => return None,
     };
-    Some(witness.anomaly("lost element", &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement.id(), &sentence))
 }
 
 impl Explained for Lock {
@@ -144,7 +145,7 @@ impl Explained for Lock {
         let only = |f: Function| witness.operations().all(|operation| operation.f == f);
         if witness.members.len() == 1 && only(Function::Release) {
             let sentence = "However its client did not hold the lock: a contradiction.";
-            return Some(witness.anomaly("release without a hold", sentence));
+            return Some(witness.anomaly(AnomalyKind::ReleaseOfUnheldLock.id(), sentence));
         }
         let acquires: Vec<&(Operation, _)> =
             witness.members.iter().filter(|(o, _)| o.f == Function::Acquire).collect();
@@ -166,6 +167,6 @@ impl Explained for Lock {
             one = cast.label(one),
             two = cast.label(two),
         );
-        Some(witness.anomaly("lock held twice", &sentence))
+        Some(witness.anomaly(AnomalyKind::LockHeldTwice.id(), &sentence))
     }
 }

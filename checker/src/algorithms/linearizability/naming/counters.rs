@@ -3,6 +3,7 @@
 //! If no amount was negative, a few of the adds before a read prove that it is too low: the largest
 //! ones, until their sum exceeds what the read returned.
 
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::ledger::{Entry, Ledger};
@@ -48,9 +49,9 @@ impl Explained for Counter {
             if let Some(fewer) = fewest_below(witness, interval, sum) {
                 return self.named(&fewer);
             }
-            ("counter below its adds", format!("at least {}", least + initial))
+            (AnomalyKind::CounterBelowItsAdds.id(), format!("at least {}", least + initial))
         } else if sum > most {
-            ("counter above its adds", format!("at most {}", most + initial))
+            (AnomalyKind::CounterAboveItsAdds.id(), format!("at most {}", most + initial))
         } else {
             return None;
         };

@@ -10,6 +10,7 @@ mod texts;
 mod unordered_queue;
 
 pub(crate) use self::unordered_queue::{DOUBLE_DEQUEUE, lost};
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::algorithms::linearizability::set_pattern;
 use crate::event::Value;
@@ -76,7 +77,7 @@ fn lost_update(witness: &Witness<'_, register::Call>) -> Option<Anomaly> {
         two = cast.label(two),
         value = witness.ledger.value(value),
     );
-    Some(witness.anomaly("lost update", &sentence))
+    Some(witness.anomaly(AnomalyKind::LostUpdate.id(), &sentence))
 }
 
 impl Explained for Set {

@@ -17,6 +17,7 @@
 
 use hashbrown::HashMap;
 
+use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, shorten};
@@ -181,9 +182,11 @@ impl OverwrittenRead<'_> {
     fn name(&self) -> &'static str {
         let is_known = |source: Seen<'_>| source.returned < self.between.returned;
         match self.reader.call {
-            Call::Cas(..) => "lost update",
-            _ if !is_read(&self.between.call) || self.source.is_some_and(is_known) => "stale read",
-            _ => "new-old inversion",
+            Call::Cas(..) => AnomalyKind::LostUpdate.id(),
+            _ if !is_read(&self.between.call) || self.source.is_some_and(is_known) => {
+                AnomalyKind::StaleRead.id()
+            }
+            _ => AnomalyKind::NewOldInversion.id(),
         }
     }
 }

@@ -9,6 +9,7 @@
 //!
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §6 (incompatible orders, duplicates).
 
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::event::Function;
 use crate::finding::Anomaly;
@@ -72,7 +73,7 @@ fn missing(
         append = cast.label(append),
         read = cast.label(read),
     );
-    Some(witness.anomaly("stale read", &sentence))
+    Some(witness.anomaly(AnomalyKind::StaleRead.id(), &sentence))
 }
 
 fn duplicated(
@@ -93,7 +94,7 @@ fn duplicated(
         cast.label(read),
         piece = witness.ledger.value(*piece),
     );
-    Some(witness.anomaly("duplicated append", &sentence))
+    Some(witness.anomaly(AnomalyKind::DuplicatedAppend.id(), &sentence))
 }
 
 fn reordered(
@@ -117,7 +118,7 @@ fn reordered(
         witness.ledger.value(*two),
         witness.ledger.value(*one),
     );
-    Some(witness.anomaly("reordered appends", &sentence))
+    Some(witness.anomaly(AnomalyKind::ReorderedAppends.id(), &sentence))
 }
 
 fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) -> Option<Anomaly> {
@@ -132,7 +133,7 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.before(one, two),
             cast.label(two),
         );
-        ("new-old inversion", sentence)
+        (AnomalyKind::NewOldInversion.id(), sentence)
     } else if !shown.starts_with(other) && !other.starts_with(shown) {
         let sentence = format!(
             "Then of {} and {} one comes before the other, and what it shows stays at the beginning. \
@@ -140,7 +141,7 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.label(one),
             cast.label(two),
         );
-        ("incomparable reads", sentence)
+        (AnomalyKind::IncomparableReads.id(), sentence)
     } else {
         return None;
     };

@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
+use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
 use crate::histories::prose::count;
@@ -26,7 +27,7 @@ use crate::model::unordered_queue::Call;
 use crate::search::Interval;
 
 /// The name of the anomaly in which a value is dequeued too often.
-pub(crate) const DOUBLE_DEQUEUE: &str = "double dequeue";
+pub(crate) const DOUBLE_DEQUEUE: &str = AnomalyKind::DoubleDequeue.id();
 
 type Seen<'i> = &'i Interval<Call>;
 
@@ -138,7 +139,7 @@ pub(crate) fn lost(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
         put.argument,
         drain = cast.label(drain),
     );
-    Some(witness.anomaly("lost element", &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement.id(), &sentence))
 }
 
 /// Recognises an operation that found the queue empty while a value was certainly in it.
@@ -171,5 +172,5 @@ fn filled(witness: &Witness<'_, Call>) -> Option<Anomaly> {
         cast.before(put, empty),
         empty = cast.label(empty),
     );
-    Some(witness.anomaly("lost element", &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement.id(), &sentence))
 }

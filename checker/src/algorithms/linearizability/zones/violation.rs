@@ -2,6 +2,7 @@
 
 use super::acts::NONE;
 use super::witness::{Plot, Scene, Witness};
+use crate::AnomalyKind;
 use crate::event::Function;
 use crate::event::Value;
 use crate::finding::Anomaly;
@@ -70,19 +71,19 @@ impl Violation {
             is(observer, Function::Read),
             is(ended, Function::Read),
         ) {
-            (false, _) => "lost update",
-            (true, false) => "stale read",
-            (true, true) => "new-old inversion",
+            (false, _) => AnomalyKind::LostUpdate.id(),
+            (true, false) => AnomalyKind::StaleRead.id(),
+            (true, true) => AnomalyKind::NewOldInversion.id(),
         };
         match &self.proof {
-            Proof::Unwritten { failed: Some(_), .. } => "aborted read",
+            Proof::Unwritten { failed: Some(_), .. } => AnomalyKind::AbortedRead.id(),
             Proof::Unwritten { finder, .. } if is(*finder, Function::Cas) => {
-                "cas of a value never written"
+                AnomalyKind::CasOfValueNeverWritten.id()
             }
-            Proof::Unwritten { .. } => "read of a value never written",
-            Proof::Future { .. } => "read from the future",
-            Proof::Cycle => "cycle",
-            Proof::Swapped { .. } => "lost update",
+            Proof::Unwritten { .. } => AnomalyKind::ReadOfValueNeverWritten.id(),
+            Proof::Future { .. } => AnomalyKind::ReadFromFuture.id(),
+            Proof::Cycle => AnomalyKind::Cycle.id(),
+            Proof::Swapped { .. } => AnomalyKind::LostUpdate.id(),
             Proof::Replaced { ended, reader, .. } => seen(*reader, *ended),
             Proof::Torn(torn) => seen(torn.observer, torn.ended),
         }

@@ -7,6 +7,7 @@
 
 use hashbrown::HashMap;
 
+use crate::AnomalyKind;
 use crate::algorithms::orders::patterns::cyclic_co;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Fault, Ground};
@@ -140,7 +141,11 @@ fn in_order(promises: impl Iterator<Item = Promise>) -> Vec<Promise> {
 
 fn name(promises: &[Promise]) -> String {
     let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
-    if names.is_empty() { "cyclic version order".to_owned() } else { names.join(" + ") }
+    if names.is_empty() {
+        AnomalyKind::CyclicVersionOrder.id().to_owned()
+    } else {
+        names.join(" + ")
+    }
 }
 
 /// Returns the steps in `links`, with the writes that their reads returned.

@@ -17,6 +17,8 @@
 //! Source: Terry, Demers, Petersen, Spreitzer, Theimer and Welch, "Session Guarantees for Weakly
 //! Consistent Replicated Data", 1994.
 
+use crate::AnomalyKind;
+
 /// A session guarantee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Promise {
@@ -42,10 +44,10 @@ impl Promise {
     /// Returns the guarantee's established name.
     pub fn name(self) -> &'static str {
         match self {
-            Promise::ReadYourWrites => "read your writes",
-            Promise::MonotonicReads => "monotonic reads",
-            Promise::MonotonicWrites => "monotonic writes",
-            Promise::WritesFollowReads => "writes follow reads",
+            Promise::ReadYourWrites => AnomalyKind::ReadYourWrites.id(),
+            Promise::MonotonicReads => AnomalyKind::MonotonicReads.id(),
+            Promise::MonotonicWrites => AnomalyKind::MonotonicWrites.id(),
+            Promise::WritesFollowReads => AnomalyKind::WritesFollowReads.id(),
         }
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::books::{BalanceRead, Books, amount, rows};
+use crate::AnomalyKind;
 use crate::algorithms::isolation::amount::Amount;
 use crate::histories::prose::{count, steps};
 use crate::ledger::{Datum, Ledger};
 
-pub(super) const UNEXPECTED: &str = "unexpected account";
+pub(super) const UNEXPECTED: &str = AnomalyKind::UnexpectedAccount.id();
 
 fn name(ledger: &Ledger, account: Datum) -> String {
     steps::key(&ledger.value(account))
@@ -22,7 +23,7 @@ pub(super) fn wrong_row(
     let mut seen = BTreeSet::new();
     for (account, balance) in rows(ledger, read.entry) {
         if balance.is_nil() {
-            return Some(("nil balance", "nil in place of a balance".to_owned()));
+            return Some((AnomalyKind::NilBalance.id(), "nil in place of a balance".to_owned()));
         }
         let Some(account) = account else { continue };
         let name = || name(ledger, account);
@@ -33,7 +34,10 @@ pub(super) fn wrong_row(
             ));
         }
         if !seen.insert(account) {
-            return Some(("duplicate account", format!("the account {} twice", name())));
+            return Some((
+                AnomalyKind::DuplicateAccount.id(),
+                format!("the account {} twice", name()),
+            ));
         }
     }
     let stated = stated.map(BTreeSet::len).filter(|stated| read.accounts > *stated)?;

@@ -4,6 +4,7 @@ use hashbrown::HashMap;
 
 use super::key::{Key, Ruling};
 use super::way::By;
+use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, shorten};
@@ -51,7 +52,7 @@ impl Key<'_> {
             cast.label(&told[1]),
             told[0].reply().map(shorten).unwrap_or_default(),
         );
-        let (name, key) = ("duplicate id".to_owned(), told[0].key.clone());
+        let (name, key) = (AnomalyKind::DuplicateId.id().to_owned(), told[0].key.clone());
         Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
     }
 }

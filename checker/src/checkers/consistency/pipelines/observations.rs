@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{Map, anomaly};
+use crate::AnomalyKind;
 use crate::Operation;
 use crate::finding::Anomaly;
 use crate::histories::pipeline::{self, SEPARATOR};
@@ -120,5 +121,5 @@ fn violation<'o>(
     evidence.push(pipeline);
     evidence.sort_by_key(|it| it.invoked);
     evidence.dedup_by_key(|it| it.invoked);
-    anomaly("reordered pipeline", &evidence, because)
+    anomaly(AnomalyKind::ReorderedPipeline.id(), &evidence, because)
 }

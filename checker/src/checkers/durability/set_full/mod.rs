@@ -24,6 +24,7 @@
 
 mod final_reads;
 
+use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Decision, Element, Elements, Fate, Key, Origins, Usage, obligations,
 };
@@ -36,7 +37,7 @@ use crate::verdict::obligation::{Obligation, Status};
 use crate::verdict::reason::Reason;
 use crate::verdict::tally::{Judgement, Tally};
 
-const LOST: &str = "lost element";
+const LOST: &str = AnomalyKind::LostElement.id();
 
 /// Checks every element that clients added to a set.
 pub struct SetFull {
@@ -244,7 +245,7 @@ fn missed(element: &Element<'_>, more: usize, is_lost: bool) -> Option<Anomaly> 
     };
     let fate = if is_lost { "lost" } else { "stale" };
     Some(Anomaly {
-        name: if is_lost { LOST } else { "stale read" }.to_owned(),
+        name: if is_lost { LOST } else { AnomalyKind::StaleRead.id() }.to_owned(),
         key: missed.key.clone(),
         witness: cast.witness(),
         because: format!(
@@ -262,7 +263,7 @@ fn doubled(element: &Element<'_>, more: usize) -> Option<Anomaly> {
     let read = told.last()?;
     let cast = LabelledOperations::new(&told);
     Some(Anomaly {
-        name: "duplicated element".to_owned(),
+        name: AnomalyKind::DuplicatedElement.id().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -3,12 +3,13 @@
 use super::parse::{Counter, Read};
 use super::sums::Bounds;
 use super::window::Window;
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::objects::frontier::{Frontier, Mark};
 use crate::checkers::objects::values::show;
 use crate::ledger::Entry;
 
-pub(super) const INVERSION: &str = "new-old inversion";
+pub(super) const INVERSION: &str = AnomalyKind::NewOldInversion.id();
 
 /// How much of the indeterminate increments and decrements the reads have shown so far.
 pub(super) struct Observed<'h> {

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use super::parse::{Counter, Read, Totals};
 use super::sums::Bounds;
 use super::window::for_each_read;
+use crate::AnomalyKind;
 use crate::checkers::objects::values::{operation, show};
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
@@ -111,14 +112,18 @@ fn adds_do_not_overlap(
     for [first, second] in adds.array_windows() {
         let reached = first.sum.low + first.own_amount;
         if sign * second.sum.low < sign * reached {
-            report.add("lost update", [first.entry, second.entry], |[one, other]| {
-                let [from, to, found] =
-                    [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
-                format!(
-                    "Then {one} moved the counter from {from} to {to}, and no add in between \
+            report.add(
+                AnomalyKind::LostUpdate.id(),
+                [first.entry, second.entry],
+                |[one, other]| {
+                    let [from, to, found] =
+                        [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
+                    format!(
+                        "Then {one} moved the counter from {from} to {to}, and no add in between \
                      moves it back. However {other} was applied to {found}"
-                )
-            });
+                    )
+                },
+            );
         }
     }
 }
@@ -215,7 +220,7 @@ fn explain(ledger: &Ledger, counter: &Counter<'_>, stuck: &Stuck<i128>) -> Anoma
     );
     let key = nearest[0].key.clone();
     Anomaly {
-        name: "not linearizable".to_owned(),
+        name: AnomalyKind::NotLinearizable.id().to_owned(),
         key,
         witness: labelled.witness(),
         because,

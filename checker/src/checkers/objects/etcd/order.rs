@@ -4,10 +4,11 @@ use hashbrown::HashMap;
 
 use super::index::{Index, Source};
 use super::violation::{Checked, Violation};
+use crate::AnomalyKind;
 use crate::histories::etcd::{Operation, Range, Step};
 
-const COMPACTION: &str = "wrong compaction";
-const FUTURE: &str = "wrong future revision";
+const COMPACTION: &str = AnomalyKind::WrongCompaction.id();
+const FUTURE: &str = AnomalyKind::WrongFutureRevision.id();
 
 pub(super) fn check<'r>(index: &Index<'r>) -> Checked<'r> {
     let compactions: Vec<_> = index.operations.iter().filter_map(Compaction::of).collect();
@@ -31,8 +32,12 @@ fn revision_follows_real_time<'r>(index: &Index<'r>, operation: &'r Operation) -
         return Ok(());
     }
     let verb = if operation.is_update() { "created" } else { "found it at" };
-    Err(Violation::new("nonmonotonic revision", operation, format!("{verb} revision {revision}"))
-        .given(reached.map(|it| it.source), format!("the store had reached revision {lowest}")))
+    Err(Violation::new(
+        AnomalyKind::NonmonotonicRevision.id(),
+        operation,
+        format!("{verb} revision {revision}"),
+    )
+    .given(reached.map(|it| it.source), format!("the store had reached revision {lowest}")))
 }
 
 fn only_future_revisions_are_missing<'r>(
@@ -98,8 +103,12 @@ fn revisions_have_one_update<'r>(index: &Index<'r>) -> Checked<'r> {
     for (revision, slot) in &index.revisions {
         if let [first, second, ..] = slot.updates[..] {
             let fact = format!("revision {revision} was taken");
-            return Err(Violation::new("conflicting revisions", second, "got it too".to_owned())
-                .given(Some(Source::Request(first)), fact));
+            return Err(Violation::new(
+                AnomalyKind::ConflictingRevisions.id(),
+                second,
+                "got it too".to_owned(),
+            )
+            .given(Some(Source::Request(first)), fact));
         }
     }
     Ok(())
@@ -125,8 +134,12 @@ fn revoked_leases_are_refused(operations: &[Operation]) -> Checked<'_> {
                 && revocation.revision() < operation.revision()
             {
                 let fact = format!("lease {} was revoked", put.lease);
-                return Err(Violation::new("revoked lease", operation, "used it".to_owned())
-                    .given(Some(Source::Request(revocation)), fact));
+                return Err(Violation::new(
+                    AnomalyKind::RevokedLease.id(),
+                    operation,
+                    "used it".to_owned(),
+                )
+                .given(Some(Source::Request(revocation)), fact));
             }
         }
     }

@@ -10,6 +10,7 @@ use super::index::{Index, Revision, Source};
 use super::store::Store;
 use super::unanswered::{Candidate, Gap, apply_any, explains};
 use super::violation::{Checked, Violation, describe_sighting};
+use crate::AnomalyKind;
 use crate::histories::etcd::Operation;
 use crate::histories::prose::{abbreviate, enumerate};
 use crate::search::{Budget, Spent};
@@ -208,7 +209,7 @@ impl<'r> Replay<'_, 'r> {
         let with = if changes.is_empty() { "" } else { " with " };
         let fact = format!("revision {revision} exists{with}{}", abbreviate(&enumerate(&changes)));
         let evidence = slot.sightings.last().map_or(mark.source, |sighting| sighting.source);
-        let name = "unexplained revision";
+        let name = AnomalyKind::UnexplainedRevision.id();
         let violation = if let Some(writer) = slot.sole_writer {
             let why = if writer.call > mark.time {
                 "began after that revision"
@@ -231,8 +232,12 @@ fn update_explains_sightings<'r>(update: &'r Operation, slot: &Revision<'r>) -> 
         if !is_replayed && !explains(update.steps(), sighting) {
             let claim = format!("has {} there", abbreviate(&describe_sighting(sighting)));
             let fact = format!("revision {} was taken", update.output.revision);
-            return Err(Violation::new("conflicting revisions", sighting.source, claim)
-                .given(Some(Source::Request(update)), fact));
+            return Err(Violation::new(
+                AnomalyKind::ConflictingRevisions.id(),
+                sighting.source,
+                claim,
+            )
+            .given(Some(Source::Request(update)), fact));
         }
     }
     Ok(())

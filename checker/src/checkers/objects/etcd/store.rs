@@ -9,10 +9,11 @@ use hashbrown::HashMap;
 
 use super::index::Source;
 use super::violation::{Checked, Violation, describe_pair};
+use crate::AnomalyKind;
 use crate::histories::etcd::{Found, Guard, Operation, Pair, Put, Range, StepType, Stored};
 use crate::histories::prose::{abbreviate, count};
 
-const GUARD: &str = "wrong guard result";
+const GUARD: &str = AnomalyKind::WrongGuardResult.id();
 
 /// The state of a key: `None` if it does not exist.
 pub(super) type State<'r> = Option<Record<'r>>;
@@ -124,7 +125,12 @@ impl<'r> Store<'r> {
             for key in self.leased_keys(lease) {
                 if !self.narrow(key, operation, &|state| state.is_none_or(|it| it.lease != lease)) {
                     let claim = "revoked its lease without deleting it";
-                    return Err(self.contradict("revoked lease", key, operation, claim));
+                    return Err(self.contradict(
+                        AnomalyKind::RevokedLease.id(),
+                        key,
+                        operation,
+                        claim,
+                    ));
                 }
             }
         }
@@ -172,8 +178,11 @@ impl<'r> Store<'r> {
 
     fn delete(&mut self, operation: &'r Operation, key: &'r str, deleted: i64) -> Checked<'r> {
         if !self.narrow(key, operation, &|state| i64::from(state.is_some()) == deleted) {
-            let name =
-                if deleted == 0 { "delete missed a value" } else { "delete of an absent value" };
+            let name = if deleted == 0 {
+                AnomalyKind::DeleteMissedValue.id()
+            } else {
+                AnomalyKind::DeleteOfAbsentValue.id()
+            };
             return Err(self.contradict(name, key, operation, &format!("deleted {deleted}")));
         }
         self.set(key, vec![None], Some(operation));
@@ -182,9 +191,9 @@ impl<'r> Store<'r> {
 
     fn read(&mut self, operation: &'r Operation, range: &Range, found: &'r Found) -> Checked<'r> {
         let name = match range.requested_revision() {
-            Some(_) => "wrong historical read",
-            None if range.end.is_empty() => "wrong read",
-            None => "wrong list",
+            Some(_) => AnomalyKind::WrongHistoricalRead.id(),
+            None if range.end.is_empty() => AnomalyKind::WrongRead.id(),
+            None => AnomalyKind::WrongList.id(),
         };
         let pairs = found.pairs();
         let limit = if range.limit > 0 { range.limit as usize } else { usize::MAX };
@@ -236,7 +245,7 @@ impl<'r> Store<'r> {
         let from = if least == most { String::new() } else { format!("{least} to ") };
         let fact =
             format!("at revision {} the range had {from}{}", self.revision, count(most, "key"));
-        Err(Violation::new("wrong count", operation, format!("counted {counted}"))
+        Err(Violation::new(AnomalyKind::WrongCount.id(), operation, format!("counted {counted}"))
             .given(None, fact))
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::contents::Contents;
 use super::partition::{Partition, Pass, Poll, Start};
+use crate::AnomalyKind;
 use crate::checkers::objects::frontier::Mark;
 use crate::checkers::objects::values::show;
 use crate::checkers::objects::{Decided, Report};
@@ -11,7 +12,7 @@ use crate::histories::rounds::{RecordedRound, Rounds};
 use crate::ledger::Entry;
 use crate::verdict::reason::Reason;
 
-pub(super) const LOST: &str = "lost record";
+pub(super) const LOST: &str = AnomalyKind::LostRecord.id();
 const ON_EVERY_NODE: &str = "as did every node that answered";
 
 pub(super) fn check(

@@ -22,6 +22,7 @@ use self::partition::{Partition, Poll, Rebalance, Record, Start};
 use super::frontier::Mark;
 use super::values::show;
 use super::{Decided, Report};
+use crate::AnomalyKind;
 use crate::finding::{AwaitedData, Checker, Finding, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
@@ -118,7 +119,7 @@ fn polled_records_are_committed(report: &mut Report<'_>, contents: &Contents<'_>
     for &Record { offset, value } in &poll.records {
         contents.writers.check_origin(report, poll.entry, value);
         if contents.writers.are_unique() && contents.writers.of(value) == Some(poll.entry) {
-            report.add("precommitted read", [poll.entry], |[txn]| {
+            report.add(AnomalyKind::PrecommittedRead.id(), [poll.entry], |[txn]| {
                 format!("Then {txn} polled its own record at offset {offset}. However it had not committed yet")
             });
         }
@@ -142,7 +143,7 @@ fn sends_append(report: &mut Report<'_>, contents: &Contents<'_>) {
         let known =
             contents.end.reached_before(send.entry).filter(|_| report.ledger.has_real_time());
         if let Some(earlier) = own.into_iter().chain(known).find(|mark| mark.position > offset) {
-            report.add("reordered sends", [earlier.entry, send.entry], |[first, second]| {
+            report.add(AnomalyKind::ReorderedSends.id(), [earlier.entry, send.entry], |[first, second]| {
                 format!(
                     "Then {first} has a record at offset {}. However a record that {second} sent \
                      afterwards got the lower offset {offset}",
@@ -178,13 +179,22 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
             _ => (poll.entry, format!("asked for offset {next}")),
         };
         let Some(skipped) = skipped else {
-            report.add("nonmonotonic poll", [previous, poll.entry], |[previous, poll]| {
-                format!("Then {previous} {action}. However {poll} continued with offset {offset}")
-            });
+            report.add(
+                AnomalyKind::NonmonotonicPoll.id(),
+                [previous, poll.entry],
+                |[previous, poll]| {
+                    format!(
+                        "Then {previous} {action}. However {poll} continued with offset {offset}"
+                    )
+                },
+            );
             continue;
         };
-        let name =
-            if contents.is_unconsumed(skipped.record.value) { LOST } else { "skipped record" };
+        let name = if contents.is_unconsumed(skipped.record.value) {
+            LOST
+        } else {
+            AnomalyKind::SkippedRecord.id()
+        };
         report.add(name, [previous, poll.entry, skipped.entry], |[previous, poll, source]| {
             format!(
                 "Then {previous} {action}, and {poll} continued with offset {offset}. However \

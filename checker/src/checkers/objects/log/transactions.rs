@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use hashbrown::{HashMap, HashSet};
 
 use super::partition::Partition;
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::histories::prose::enumerate;
 use crate::ledger::Entry;
@@ -113,18 +114,22 @@ pub(super) fn report_cycle(report: &mut Report<'_>, path: &[ReadFrom<'_>]) {
     let mut entries = vec![path[0].reader];
     entries.extend(path.iter().map(|edge| edge.writer));
     let is_closed = entries.first() == entries.last();
-    report.add_many(if is_closed { "G1c" } else { "G1c-realtime" }, &entries, &|labels| {
-        let reads = labels
-            .array_windows()
-            .map(|[reader, writer]| format!("{reader} polled a record of {writer}"));
-        let conflict = if is_closed {
-            "none of them can have committed first".to_owned()
-        } else {
-            format!("{} completed before {} began", labels[0], labels[path.len()])
-        };
-        format!(
-            "Then {}. However polls return only committed records, and {conflict}",
-            enumerate(&reads.collect::<Vec<_>>())
-        )
-    });
+    report.add_many(
+        if is_closed { AnomalyKind::G1c.id() } else { "G1c-realtime" },
+        &entries,
+        &|labels| {
+            let reads = labels
+                .array_windows()
+                .map(|[reader, writer]| format!("{reader} polled a record of {writer}"));
+            let conflict = if is_closed {
+                "none of them can have committed first".to_owned()
+            } else {
+                format!("{} completed before {} began", labels[0], labels[path.len()])
+            };
+            format!(
+                "Then {}. However polls return only committed records, and {conflict}",
+                enumerate(&reads.collect::<Vec<_>>())
+            )
+        },
+    );
 }

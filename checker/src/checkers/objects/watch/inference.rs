@@ -13,13 +13,14 @@ use super::Revisions;
 use super::parse::{Key, Watch};
 use super::stream::MISSED;
 use super::timeline::{Change, Evidence, Timeline};
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::objects::values::show;
 use crate::ledger::{Datum, Entry};
 
-pub(super) const WRONG_READ: &str = "wrong historical read";
-const NOTHING_TO_DELETE: &str = "delete of an absent value";
-const NOT_DELETED: &str = "delete missed a value";
+pub(super) const WRONG_READ: &str = AnomalyKind::WrongHistoricalRead.id();
+const NOTHING_TO_DELETE: &str = AnomalyKind::DeleteOfAbsentValue.id();
+const NOT_DELETED: &str = AnomalyKind::DeleteMissedValue.id();
 
 /// A read returns the last change up to its revision, which may be one that no watch passed.
 pub(super) fn reads_return_the_last_change<'h>(
@@ -247,9 +248,9 @@ fn report_unrequested(
         Evidence::EmptyDelete => NOT_DELETED,
         Evidence::Read => WRONG_READ,
         Evidence::Delete => NOTHING_TO_DELETE,
-        _ if late.is_some() => "nonmonotonic revision",
-        _ if change.is_delete() => "read of a value never written",
-        _ => "conflicting revisions",
+        _ if late.is_some() => AnomalyKind::NonmonotonicRevision.id(),
+        _ if change.is_delete() => AnomalyKind::ReadOfValueNeverWritten.id(),
+        _ => AnomalyKind::ConflictingRevisions.id(),
     };
     let mut others = timeline.changes.values().filter(|other| other.revision != change.revision);
     let repeated = others.find(|other| other.value == change.value).filter(|_| !change.is_delete());

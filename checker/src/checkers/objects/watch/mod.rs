@@ -17,6 +17,7 @@ use self::timeline::{Change, Evidence, Timeline};
 use super::frontier::{Frontier, Mark};
 use super::values::field;
 use super::{Decided, Report};
+use crate::AnomalyKind;
 use crate::finding::{Checker, Finding, Verdict};
 use crate::histories::prose::ms;
 use crate::history::History;
@@ -107,7 +108,7 @@ fn revisions_have_one_request<'h>(
     for &Version { entry, revision, .. } in &key.acked_updates {
         let known = *requests.entry(revision).or_insert(entry);
         if known.began_at != entry.began_at {
-            report.add("conflicting revisions", [known, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions.id(), [known, entry], |[first, second]| {
                 format!("Then {first} and {second} are separate requests. However both got revision {revision}")
             });
         }
@@ -160,12 +161,16 @@ fn events_follow_their_writes(report: &mut Report<'_>, key: &Key<'_>) {
         if let Some(write) = key.writers.of(event.version.value)
             && let Some(time) = event.time.filter(|time| *time < write.began_at)
         {
-            report.add("read from the future", [event.version.entry, write], |[watch, write]| {
-                format!(
-                    "Then {watch} had the event of {write} by {}. However {write} began later",
-                    ms(time)
-                )
-            });
+            report.add(
+                AnomalyKind::ReadFromFuture.id(),
+                [event.version.entry, write],
+                |[watch, write]| {
+                    format!(
+                        "Then {watch} had the event of {write} by {}. However {write} began later",
+                        ms(time)
+                    )
+                },
+            );
         }
     }
 }
@@ -187,7 +192,7 @@ fn revisions_have_one_change<'h>(
             continue;
         };
         if is_update || known.value != change.value {
-            report.add("conflicting revisions", [known.source, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions.id(), [known.source, entry], |[first, second]| {
                 let (known, other) = (known.describe(ledger), change.describe(ledger));
                 format!("Then {first} has {known} at revision {revision}. However {second} has {other} there too")
             });
@@ -202,7 +207,7 @@ fn transaction_reads_its_past(report: &mut Report<'_>, key: &Key<'_>, change: &C
         && let Some(read) = parse::read_revision(report.ledger, write)
         && read > change.revision
     {
-        report.add("read from the future", [write, change.source], |[write, _]| {
+        report.add(AnomalyKind::ReadFromFuture.id(), [write, change.source], |[write, _]| {
             format!(
                 "Then {write} read at revision {read}. However it committed by revision {}",
                 change.revision
@@ -253,7 +258,11 @@ fn revisions_follow_real_time(report: &mut Report<'_>, key: &Key<'_>, revisions:
         let Some(reached) = already_reached(update) else { continue };
         let is_own_event =
             reached.position == update.revision && is_watch(report.ledger, reached.entry);
-        let name = if is_own_event { "read from the future" } else { "nonmonotonic revision" };
+        let name = if is_own_event {
+            AnomalyKind::ReadFromFuture.id()
+        } else {
+            AnomalyKind::NonmonotonicRevision.id()
+        };
         report.add(name, [reached.entry, update.entry], |[earlier, later]| {
             format!(
                 "Then {earlier} had revision {} before {later} began. However {later} got revision {}",

@@ -4,6 +4,7 @@ use hashbrown::HashMap;
 
 use super::parse::{Key, Previous, Version};
 use super::timeline::{Change, Timeline};
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::objects::values::show;
 
@@ -36,14 +37,17 @@ pub(super) fn events_describe_the_previous_value(
         let last = timeline.at(revision.saturating_sub(1));
         let replaced = last.filter(|change| !change.is_delete());
         let (name, claim) = if event.is_create == Some(replaced.is_some()) {
-            ("wrong create flag", if replaced.is_some() { "nothing" } else { "a value" }.to_owned())
+            (
+                AnomalyKind::WrongCreateFlag.id(),
+                if replaced.is_some() { "nothing" } else { "a value" }.to_owned(),
+            )
         } else if let Some(previous) = event.previous
             && replaced.is_none_or(|change| !describes(previous, &change, writes[&change.revision]))
         {
             let revision = previous.revision.map(|revision| format!(" of revision {revision}"));
             let version = previous.writes.map(|writes| format!(" in version {writes}"));
             let details: String = revision.into_iter().chain(version).collect();
-            ("wrong previous value", show(ledger, previous.value) + &details)
+            (AnomalyKind::WrongPreviousValue.id(), show(ledger, previous.value) + &details)
         } else {
             continue;
         };

@@ -5,11 +5,12 @@
 use hashbrown::HashSet;
 
 use super::parse::{Event, Notification, Watch};
+use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 
-const NONMONOTONIC: &str = "nonmonotonic watch";
-pub(super) const EARLY_PROGRESS: &str = "early progress notification";
-pub(super) const MISSED: &str = "missed event";
+const NONMONOTONIC: &str = AnomalyKind::NonmonotonicWatch.id();
+pub(super) const EARLY_PROGRESS: &str = AnomalyKind::EarlyProgressNotification.id();
+pub(super) const MISSED: &str = AnomalyKind::MissedEvent.id();
 
 /// The name of an anomaly, and the sentences that follow "Then WATCH".
 struct Violation {
@@ -37,14 +38,14 @@ fn events_match_the_request(watch: &Watch<'_>) -> Option<Violation> {
     if let Some(Event { key, .. }) = watch.events().find(|event| !watch.matches(event.key)) {
         let explanation =
             format!("asked for {:?}. However it received an event of {key:?}", watch.key);
-        return Some(Violation { name: "event of another key", explanation });
+        return Some(Violation { name: AnomalyKind::EventOfAnotherKey.id(), explanation });
     }
     let early = watch.events().find(|event| event.version.revision < watch.start)?;
     let explanation = format!(
         "asked for revision {}. However it received an event for {}",
         watch.start, early.version.revision
     );
-    Some(Violation { name: "event before the start", explanation })
+    Some(Violation { name: AnomalyKind::EventBeforeStart.id(), explanation })
 }
 
 fn revisions_are_ordered(watch: &Watch<'_>) -> Option<Violation> {
@@ -93,7 +94,7 @@ fn revisions_are_atomic(watch: &Watch<'_>) -> Option<Violation> {
         "must receive the events of revision {} together. However they came in two responses",
         split.version.revision
     );
-    Some(Violation { name: "split revision", explanation })
+    Some(Violation { name: AnomalyKind::SplitRevision.id(), explanation })
 }
 
 /// Finds a missing event even if no other operation saw its change.

@@ -33,7 +33,11 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
             connection: connection(&supervisor.cluster)?,
             exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
-            network: NetworkAccess::of_this_run(session.outer_process, hosts)?,
+            network: if suite.cluster.hosts.is_empty() {
+                NetworkAccess::of_this_run(session.outer_process, hosts)?
+            } else {
+                Some(NetworkAccess::of_hosts(hosts))
+            },
         })?)
     };
     let json = describe().map_err(|error| CallError::Failed(format!("{error:#}")))?;

@@ -8,8 +8,12 @@ use super::*;
 /// Returns a call with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
 fn call(second: i64, shard: &str, ending: Ending, statuses: &[Status]) -> Call {
     let suites = ["a".to_owned()].into();
-    let selection =
-        Selection { suites, seeds: "4".parse().unwrap(), shard: shard.parse().unwrap() };
+    let selection = Selection {
+        suites,
+        seeds: "4".parse().unwrap(),
+        shard: shard.parse().unwrap(),
+        variables: Values::new(),
+    };
     let run = |((suite, seed), &status)| Run::new(suite, seed, status, "schism run a");
     let runs = selection.runs().zip(statuses).map(run).collect();
     Call {
@@ -151,4 +155,18 @@ fn a_merge_does_not_clear_a_whole_job_that_lacked_a_required_failure() {
         let calls = [showing(1, ending, 0), showing(2, Ending::Complete, 1)];
         assert_eq!(merged(&calls).conclusion, conclusion, "{ending:?}");
     }
+}
+
+#[test]
+fn runs_with_other_variables_do_not_stand_in_for_each_other() {
+    let with = |value: &str, mut call: Call| {
+        call.selection.as_mut().unwrap().variables.insert("r".to_owned(), value.to_owned());
+        call
+    };
+    let whole = with("2", call(1, "1/1", Ending::Complete, &[Valid; 4]));
+    let half = with("1", call(2, "1/2", Ending::Complete, &[Valid; 2]));
+    let report = merged(&[whole.clone(), half]);
+    assert_eq!(report.problems, ["Shard 2/2 is missing (seeds 1..4 of a, r=1)."]);
+    let cut_short = with("1", call(2, "1/1", Ending::TimeLimit, &[CutShort]));
+    assert_eq!(merged(&[whole, cut_short]).conclusion, Conclusion::Unknown);
 }

@@ -157,7 +157,13 @@ impl Rounds<'_> {
                     Some(needed) => format!("about {needed} rounds on each side would decide"),
                     None => format!("it is too close for {ROUNDS_MAX} rounds to decide"),
                 };
-                format!("may or may not be within the tolerance of {percent}%; {remedy}")
+                let lowest = figures.baseline.iter().copied().fold(f64::INFINITY, f64::min);
+                let highest = figures.baseline.iter().copied().fold(0.0, f64::max);
+                format!(
+                    "may or may not be within the tolerance of {percent}%; {remedy}. The rounds of the \
+                     baseline differ among themselves by {:.0}%",
+                    (highest / lowest - 1.0) * 100.0
+                )
             }
         };
         Check {

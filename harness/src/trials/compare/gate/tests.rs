@@ -151,3 +151,12 @@ fn throughput_is_worse_when_it_falls() {
     };
     assert_eq!([0.8, 0.9, 0.95, 2.0].map(verdict), [Invalid, Unknown, Valid, Valid]);
 }
+
+#[test]
+fn a_round_that_is_too_short_for_its_percentile_is_known_beforehand() {
+    let lacks = |tolerance: &str, operations| {
+        tolerance.parse::<Tolerance>().unwrap().lack_of_samples(operations).is_some()
+    };
+    assert!(lacks("10%", 999) && lacks("p99.9=10%", 1000));
+    assert!(!lacks("10%", 1000) && !lacks("p50=10%", 999) && !lacks("throughput=10%", 1));
+}

@@ -37,6 +37,22 @@ impl Tolerance {
         matches!(self.metric, Some(Metric::Latency(Some(_), _)))
     }
 
+    /// Returns a warning if a round of so many `operations` cannot measure its percentile.
+    pub(crate) fn lack_of_samples(&self, operations: u64) -> Option<String> {
+        let Metric::Latency(_, percentile) =
+            self.metric.unwrap_or(Metric::Latency(None, Percentile::P99))
+        else {
+            return None;
+        };
+        let needed = percentile.samples_needed();
+        (operations < needed).then(|| {
+            format!(
+                "a round has about {operations} operations, but {percentile} needs {needed}, so the \
+                 gate cannot pass; raise `duration` or the rate"
+            )
+        })
+    }
+
     /// Returns each metric of `step` with its percentage. A named metric overrides the usual ones.
     pub(super) fn of_step(all: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
         let usual = match step.asked_per_second {

@@ -138,6 +138,8 @@ pub(crate) struct Opening {
     pub(crate) recipes: Vec<Recipe>,
     /// Lines that say which scenarios these are, and why the others are not.
     pub(crate) notes: Vec<String>,
+    /// The scenarios that the suites imply, and that only their hosts or this machine rule out.
+    pub(crate) not_checked: Vec<String>,
 }
 
 impl Opening {
@@ -151,10 +153,18 @@ impl Opening {
                 opening.recipes.extend(random);
                 opening.notes.push("first   random faults on many keys, with deletes".to_owned());
             }
+            let mut local = base.clone();
+            local.cluster.hosts.clear();
+            let capable = Space { lacks_fuse: false, ..space.clone() };
             let mut tried = Vec::new();
             for Offer { label, spec, .. } in all(&base, &[]) {
                 match obstacle(space, suite, &base, &spec) {
-                    Some(why) => opening.notes.push(format!("skips   {label}: {why}")),
+                    Some(why) => {
+                        opening.notes.push(format!("skips   {label}: {why}"));
+                        if obstacle(&capable, suite, &local, &spec).is_none() {
+                            opening.not_checked.push(format!("the scenario {label}: {why}"));
+                        }
+                    }
                     None => tried.push(label),
                 }
             }

@@ -237,13 +237,23 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
         (&[partition, ("kill", "")], "returning-leader", "`kill` with `at-once: majority`"),
         (&[partition, ("power-loss", "at-once: all")], "power-loss-before-failover", ""),
     ] {
-        let Opening { recipes, notes } = Opening::of(&etcd_with(faults));
+        let Opening { recipes, notes, .. } = Opening::of(&etcd_with(faults));
         let note = format!("skips   {scenario}: the suite's faults lack {missing}");
         assert_eq!(notes.contains(&note), !missing.is_empty(), "{faults:?}: {notes:?}");
         assert_eq!(recipes.iter().any(|it| it["scenario"] == scenario), missing.is_empty());
     }
-    let Opening { notes, .. } = Opening::of(&Space { lacks_fuse: true, ..of("etcd") });
-    assert!(notes.concat().contains("crash-during-catch-up: needs access to /dev/fuse"));
+}
+
+#[test]
+fn a_scenario_that_only_the_machines_rule_out_is_not_checked() {
+    let gaps = |space: &Space| Opening::of(space).not_checked.concat();
+    assert_eq!(gaps(&of("etcd")), "");
+    let without_fuse = Space { lacks_fuse: true, ..of("etcd") };
+    assert!(gaps(&without_fuse).contains("crash-during-catch-up: needs access to /dev/fuse"));
+    let mut on_hosts = of("etcd");
+    let hosts = json!({ "n1": "ssh://a", "n2": "ssh://b", "n3": "ssh://c" });
+    on_hosts.suites[0].cluster.hosts = serde_json::from_value(hosts).unwrap();
+    assert!(gaps(&on_hosts).contains("the scenario deposed-leader: "), "{}", gaps(&on_hosts));
 }
 
 #[test]

@@ -48,13 +48,13 @@ const LASTING_MAX: Duration = Duration::from_mins(5);
 #[command(next_help_heading = "Experiment (lists are separated by commas)")]
 pub(crate) struct DynamoTable {
     /// Replicas of each key, 2 to 5 [default: the suite's, else 3]
-    #[arg(long, value_parser = value_parser!(u8).range(2..=5))]
+    #[arg(short, long, value_parser = value_parser!(u8).range(2..=5))]
     n: Option<u8>,
     /// Replies that a read waits for: numbers, or levels such as QUORUM [default: 1 to N, or the target's usual levels]
-    #[arg(long, value_delimiter = ',')]
+    #[arg(short, long, value_delimiter = ',')]
     r: Vec<Level>,
     /// Acknowledgements that a write waits for [default: as for --r]
-    #[arg(long, value_delimiter = ',')]
+    #[arg(short, long, value_delimiter = ',')]
     w: Vec<Level>,
     /// Quorum type of the bundled store: strict, sloppy [default: both, if there are more nodes than N]
     #[arg(long, value_delimiter = ',', value_parser = named::<Quorum>)]

@@ -14,9 +14,11 @@ use std::collections::BTreeMap;
 
 use checker::{Function, History, Operation, Outcome};
 
-use crate::counterexample::transaction::is_read_only;
+use crate::faults::windows;
+use crate::latency::unmeasured::Unmeasured;
+use crate::run::load;
 use crate::run::measured::{due, latency};
-use crate::run::{load, windows};
+use crate::text::transaction::is_read_only;
 use crate::text::wording;
 
 /// The tag of interval log lines that hold only estimates.
@@ -41,16 +43,6 @@ pub fn reports_no_reply(error: &str) -> bool {
     NO_REPLY.iter().any(|part| error.contains(part))
 }
 
-/// How many operations of an HDR file were not measured.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Unmeasured {
-    pub(crate) estimated: u64,
-    /// The estimates whose node never answered again.
-    pub(crate) lower_bounds: u64,
-    /// Operations that got an error reply.
-    pub(crate) refused: u64,
-}
-
 impl Unmeasured {
     /// Counts the operations of a run with these `estimates`.
     pub(crate) fn of_history(history: &History, estimates: &[Sample<'_>]) -> Unmeasured {
@@ -61,21 +53,6 @@ impl Unmeasured {
             lower_bounds: estimates.iter().filter(|it| it.basis == Basis::LowerBound).fold(0, add),
             refused: calls.filter(|it| !it.is_ok() && !is_unanswered(it)).count() as u64,
         }
-    }
-
-    /// Returns a comment for each count that is not zero, without the leading `#`.
-    pub(crate) fn comments(self) -> Vec<String> {
-        let counts = [
-            (
-                "Estimated",
-                self.estimated,
-                "timed out or shed; counted until the node next answered",
-            ),
-            ("LowerBounds", self.lower_bounds, "estimates whose node did not answer again"),
-            ("Omitted", self.refused, "failed with an error reply"),
-        ];
-        let counts = counts.into_iter().filter(|(_, count, _)| *count > 0);
-        counts.map(|(name, count, meaning)| format!("[{name} = {count} ({meaning})]")).collect()
     }
 }
 

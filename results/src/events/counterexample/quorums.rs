@@ -5,7 +5,7 @@ use std::f64::consts::TAU;
 use askama::Template;
 use checker::{Anomaly, Function, Operation};
 
-use super::witness::named;
+use crate::counterexample::witness::named;
 use crate::events::{KeyPlacement, Responder, RunEvents};
 use crate::text::{printable, quantity, wording};
 

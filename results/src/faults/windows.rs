@@ -39,3 +39,12 @@ pub(crate) fn true_end(fault: &FaultWindow) -> Option<u64> {
             .contains(&&*fault.kind);
     fault.recalled.filter(|_| ends_at_once).or(fault.end)
 }
+
+/// Returns those of `faults` that have taken effect, and were active at `time`.
+pub(crate) fn active_at(time: u64, faults: &[FaultWindow]) -> impl Iterator<Item = &FaultWindow> {
+    faults.iter().filter(move |fault| {
+        fault.bit
+            && fault.begin.is_some_and(|begin| begin <= time)
+            && true_end(fault).is_none_or(|end| time < end)
+    })
+}

@@ -2,28 +2,32 @@
 //!
 //! A command that failed or was interrupted is neither compared nor accepted, and neither is an unknown live run.
 
-use std::io::ErrorKind;
+mod directory;
+mod file;
+
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::anyhow;
 use checker::{Finding, Verdict};
 use clap::{Args, ValueEnum};
 use results::Snapshot;
 use results::batch::{Run, Status};
 use results::known::KnownOutcome;
 
+pub(crate) use self::directory::SnapshotDirectory;
+use self::file::SnapshotFile;
 use super::result::Reporter;
-use super::{Failure, WRONG_USAGE, exit_code, print_error, text_file};
+use super::{Failure, WRONG_USAGE, console, exit_code, print_error};
 use crate::trials::executor::signal_count;
 
 const HEADING: &str = "Snapshot";
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct SnapshotOptions {
-    /// Compare the findings with this file; exit with 0 if they match, and else with 1
-    #[arg(id = "snapshot", long = "snapshot", value_name = "FILE", help_heading = HEADING)]
+    /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
+    #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
     file: Option<PathBuf>,
-    /// Accept the findings, and write them to that file
+    /// Accept the findings, and write them there; in a directory, also remove snapshots that are left over
     #[arg(long, requires = "snapshot", help_heading = HEADING)]
     update_snapshot: bool,
     /// full: with counterexamples (default for histories); outline: stable for live runs
@@ -78,40 +82,97 @@ impl Collected {
     }
 }
 
+/// The result of comparing one snapshot.
+struct Comparison {
+    verdict: Verdict,
+    message: String,
+    /// The difference.
+    details: String,
+    not_checked: Vec<String>,
+    is_match: bool,
+}
+
+impl Comparison {
+    /// Returns the difference, and a line with the result.
+    fn text(&self) -> String {
+        let gaps = self.not_checked.join("; ");
+        let gaps = if gaps.is_empty() { gaps } else { format!(" Not checked: {gaps}.") };
+        format!("{}{}{gaps}", self.details, self.message)
+    }
+
+    /// Lets `run` pass if this comparison does.
+    fn apply_to(&self, run: &mut Run) {
+        if self.verdict == Verdict::Valid && !run.status.is_success() {
+            run.status = Status::Known;
+            run.fingerprint = None;
+            run.message.clone_from(&self.message);
+        }
+    }
+}
+
 impl SnapshotOptions {
     pub(crate) fn is_given(&self) -> bool {
         self.file.is_some()
     }
 
-    /// Returns the `work` of a command, followed by the comparison if one is asked for.
+    /// Returns the `work` of a command, followed by the comparison with one file if that is asked for.
     pub(crate) fn after(
         &self,
         origin: Origin,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> impl FnOnce(&mut Reporter) -> Result<u8, Failure> {
-        move |reporter| {
-            let Some(name) = &self.file else { return work(reporter) };
-            let file = SnapshotFile::open(name).map_err(Failure::usage)?;
-            reporter.collected = Some(Collected::default());
-            let code = work(reporter)?;
-            self.conclude(&file, origin, code, reporter)
+        move |reporter| match &self.file {
+            Some(path) => self.around(path, origin, reporter, work),
+            None => work(reporter),
         }
     }
 
-    fn conclude(
+    /// Does `work`, and compares its findings with the file at `path`. What `work` has held back is printed only if
+    /// they do not match.
+    fn around(
         &self,
-        file: &SnapshotFile,
+        path: &Path,
         origin: Origin,
-        code: u8,
         reporter: &mut Reporter,
+        work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
+        let file = SnapshotFile::open(path).map_err(Failure::usage)?;
+        let earlier = reporter.recorder.call.runs.len();
+        reporter.collected = Some(Collected::default());
+        let code = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
-        let is_undecided = origin == Origin::Live
-            && (collected.is_incomplete || code == exit_code(Verdict::Unknown));
-        if is_undecided || code >= WRONG_USAGE || signal_count() > 0 {
+        let is_complete = code.as_ref().is_ok_and(|&code| {
+            let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
+            !(origin == Origin::Live && is_undecided) && code < WRONG_USAGE && signal_count() == 0
+        });
+        let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
+        console::release_text(!matches!(comparison, Some(Ok(Comparison { is_match: true, .. }))))?;
+        let code = code?;
+        let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");
             return Ok(if code == 0 { exit_code(Verdict::Unknown) } else { code });
+        };
+        print_error(&comparison.text());
+        let runs = reporter.recorder.call.runs.split_off(earlier);
+        let suite = runs.first().map_or("", |it| &it.suite);
+        let mut case = reporter.case(suite, &format!("snapshot {}", file.name), comparison.verdict);
+        for mut run in runs {
+            comparison.apply_to(&mut run);
+            // This applies --fail-on-not-checked again.
+            reporter.add(run);
         }
+        case.scope.not_checked = comparison.not_checked;
+        reporter.add(Run { message: comparison.message, details: comparison.details, ..case });
+        Ok(exit_code(comparison.verdict))
+    }
+
+    /// Compares `collected` with `file`, and updates that if it is asked for.
+    fn compare(
+        &self,
+        file: &SnapshotFile,
+        collected: &Collected,
+        origin: Origin,
+    ) -> Result<Comparison, Failure> {
         if collected.findings.is_empty() {
             return Err(Failure::usage(anyhow!(
                 "with these options, there are no findings for --snapshot"
@@ -129,65 +190,16 @@ impl SnapshotOptions {
             (_, None) => (Verdict::Invalid, "does not exist; create it with --update-snapshot"),
             _ => (Verdict::Invalid, "differs; accept the change with --update-snapshot"),
         };
-        let message = format!("The snapshot {} {outcome}.", file.name);
-        let details = diff.unwrap_or_default();
-        print_error(&format!("\n{details}{message}"));
-        let suite = reporter.recorder.call.runs.first().map_or("", |it| &it.suite);
-        let mut case = reporter.case(suite, &format!("snapshot {}", file.name), verdict);
-        if verdict == Verdict::Valid {
-            mark_failures_as_known(reporter, &message);
-            case.scope.not_checked = collected.not_checked();
-            for gap in &case.scope.not_checked {
-                print_error(&format!("Not checked: {gap}"));
-            }
-        }
-        reporter.add(Run { message, details, ..case });
-        Ok(exit_code(verdict))
-    }
-}
-
-fn mark_failures_as_known(reporter: &mut Reporter, message: &str) {
-    for mut run in std::mem::take(&mut reporter.recorder.call.runs) {
-        if !run.status.is_success() {
-            run.status = Status::Known;
-            run.fingerprint = None;
-            message.clone_into(&mut run.message);
-        }
-        // This applies --fail-on-not-checked again.
-        reporter.add(run);
-    }
-}
-
-struct SnapshotFile {
-    name: String,
-    /// Absolute, because a replay may change the working directory.
-    path: PathBuf,
-    /// `None` if the file does not exist.
-    text: Option<String>,
-}
-
-impl SnapshotFile {
-    /// Refuses any other kind of file, so that an update cannot overwrite a history or a suite.
-    fn open(path: &Path) -> Result<SnapshotFile> {
-        let name = path.display().to_string();
-        ensure!(!path.exists() || path.is_file(), "the snapshot {name} is not a regular file");
-        let text = match text_file::read(path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            text => Some(text.with_context(|| format!("failed to read the snapshot {name}"))?),
-        };
-        ensure!(
-            text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it)),
-            "{name} is not a snapshot of version 2; name another file"
-        );
-        let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
-        Ok(SnapshotFile { name, path, text })
-    }
-
-    fn write(&self, snapshot: &Snapshot) -> Result<()> {
-        let write = || -> Result<()> {
-            self.path.parent().map(std::fs::create_dir_all).transpose()?;
-            Ok(results::write_atomically(&self.path, snapshot.to_string().as_bytes())?)
-        };
-        write().with_context(|| format!("failed to update the snapshot {}", self.name))
+        Ok(Comparison {
+            verdict,
+            message: format!("The snapshot {} {outcome}.", file.name),
+            is_match: diff.is_none(),
+            details: diff.unwrap_or_default(),
+            not_checked: if verdict == Verdict::Valid {
+                collected.not_checked()
+            } else {
+                Vec::new()
+            },
+        })
     }
 }

@@ -5,10 +5,10 @@
 use askama::Template;
 use checker::{Anomaly, Function, Operation, Outcome};
 
-use super::context::KeyContext;
-use super::transaction;
-use super::witness::Layout;
+use crate::counterexample::context::KeyContext;
+use crate::counterexample::witness::Layout;
 use crate::events::{RunEvents, Span, StoreEvent, Track, Window, moments, seconds};
+use crate::text::transaction;
 use crate::text::{printable, quantity, wording};
 
 /// Keeps the counterexamples of a report below 3 MB.

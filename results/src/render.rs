@@ -7,53 +7,19 @@
 //!
 //! `summary.json` contains the [`RunInfo`], so that [`render_again`] needs only the run directory.
 
-use std::path::Path;
+use checker::{Finding, History};
 
-use checker::{Finding, History, HistoryError};
-use serde::Serialize;
-
+use crate::directory::{RunDirectory, write_report};
 use crate::known::{KnownFailure, KnownOutcome};
+use crate::report::files::{RenderError, json, load, load_history};
 use crate::report::html::html;
-use crate::report::junit::{JunitError, junit};
-use crate::report::latency_log::{LatencyLog, LatencyLogError};
+use crate::report::junit::junit;
+use crate::report::latency_log::LatencyLog;
 use crate::report::markdown::markdown;
-use crate::run::directory::{DirectoryError, RunDirectory, read, write_report};
 use crate::run::run_info::RunInfo;
 use crate::run::summary::Summary;
+use crate::run::symptom::Symptom;
 use crate::timeline::timeline;
-
-/// An error while reading or writing the files of a run. The message continues "failed to …".
-#[derive(Debug, thiserror::Error)]
-pub enum RenderError {
-    /// An error of the file system.
-    #[error(transparent)]
-    Directory(#[from] DirectoryError),
-    /// The history could not be parsed.
-    #[error("read {path}: {source}")]
-    History {
-        /// The file.
-        path: String,
-        /// The error of the parser.
-        source: HistoryError,
-    },
-    /// A JSON file could not be parsed.
-    #[error("read {path}: {source}")]
-    Json {
-        /// The file.
-        path: String,
-        /// The error of the parser.
-        source: serde_json::Error,
-    },
-    /// An HTML page could not be rendered.
-    #[error("render a page: {0}")]
-    Page(#[from] askama::Error),
-    /// The JUnit report could not be encoded.
-    #[error(transparent)]
-    Junit(#[from] JunitError),
-    /// The latency log could not be encoded.
-    #[error(transparent)]
-    LatencyLog(#[from] LatencyLogError),
-}
 
 /// Writes every report of a run to `dir`, and replaces existing ones. Returns the summary.
 pub fn render_all(
@@ -75,6 +41,9 @@ pub fn render_with_known(
 ) -> Result<Summary, RenderError> {
     let mut summary = Summary::new(info, history, findings);
     summary.known = KnownOutcome::of_run(known_failures, findings, info.interrupted);
+    if summary.known.is_some() {
+        summary.anomalies = Symptom::all(findings, Some(history), summary.known.as_ref());
+    }
     summary.not_checked.extend(summary.known.iter().flat_map(|it| it.not_checked(findings)));
     write_report(&dir.findings(), &json(findings))?;
     write_report(&dir.summary(), &json(&summary))?;
@@ -106,22 +75,4 @@ pub fn load_info(dir: &RunDirectory) -> Result<RunInfo, RenderError> {
 /// Reads the findings of a finished run.
 pub fn load_findings(dir: &RunDirectory) -> Result<Vec<Finding>, RenderError> {
     load(&dir.findings())
-}
-
-/// Reads the history at `path`.
-pub fn load_history(path: &Path) -> Result<History, RenderError> {
-    let bytes = read(path)?;
-    History::parse(bytes.as_slice())
-        .map_err(|source| RenderError::History { path: path.display().to_string(), source })
-}
-
-pub(crate) fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {
-    serde_json::from_slice(&read(path)?)
-        .map_err(|source| RenderError::Json { path: path.display().to_string(), source })
-}
-
-pub(crate) fn json<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    let mut bytes = serde_json::to_vec_pretty(value).expect("maps have text as keys");
-    bytes.push(b'\n');
-    bytes
 }

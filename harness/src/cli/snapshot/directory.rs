@@ -1,0 +1,208 @@
+//! `--snapshot DIR/`: one snapshot for each history or run.
+//!
+//! ```text
+//! DIR/<path of a history>.snap      DIR/<suite>/seed-<seed>.snap
+//! ```
+//!
+//! A snapshot is left over if the command names a whole set of histories or seeds, and it belongs to none of them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use checker::Verdict;
+use itertools::Itertools as _;
+use results::batch::{Run, Status};
+
+use super::file::SnapshotFile;
+use super::{Collected, Origin, SnapshotOptions};
+use crate::cli::result::Reporter;
+use crate::cli::{Failure, WRONG_USAGE, exit_code, print_error};
+use crate::trials::executor::{read_results, signal_count};
+
+const EXTENSION: &str = "snap";
+
+/// The directory of `--snapshot`.
+#[derive(Clone, Copy)]
+pub(crate) struct SnapshotDirectory<'o> {
+    options: &'o SnapshotOptions,
+    path: &'o Path,
+}
+
+impl SnapshotOptions {
+    /// Returns the directory, if `--snapshot` names one that exists, or ends with a slash.
+    pub(crate) fn directory(&self) -> Option<SnapshotDirectory<'_>> {
+        let is_directory =
+            |it: &&Path| it.is_dir() || it.as_os_str().as_encoded_bytes().ends_with(b"/");
+        Some(SnapshotDirectory { options: self, path: self.file.as_deref().filter(is_directory)? })
+    }
+}
+
+impl SnapshotDirectory<'_> {
+    /// Calls `check` for each of `histories`, and compares its findings. A directory for which `is_history` is false
+    /// stands for the histories in it.
+    pub(crate) fn check_all(
+        self,
+        histories: &[PathBuf],
+        is_history: impl Fn(&Path) -> bool,
+        reporter: &mut Reporter,
+        check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
+    ) -> Result<u8, Failure> {
+        let mut pairs = Vec::new();
+        for named in histories {
+            let top = if is_history(named) { named.parent().unwrap_or(named) } else { named };
+            let files = files_below(named, &is_history)?.into_iter();
+            for file in files.filter(|it| it == named || !has_extension(it, &[EXTENSION, "md"])) {
+                let name = file.strip_prefix(top).unwrap_or(&file).with_added_extension(EXTENSION);
+                pairs.push((self.path.join(name), file));
+            }
+        }
+        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
+            let [file, snapshot] = [file, snapshot].map(|it| it.display());
+            return Err(Failure::usage(anyhow!(
+                "{file} would share {snapshot} with another history"
+            )));
+        }
+        if pairs.is_empty() {
+            return Err(Failure::usage(anyhow!(
+                "there is no history in {}",
+                histories[0].display()
+            )));
+        }
+        let mut codes = Vec::new();
+        for (snapshot, file) in &pairs {
+            codes.push(
+                self.options.around(snapshot, Origin::Recorded, reporter, |it| check(file, it))?,
+            );
+        }
+        if codes.contains(&WRONG_USAGE) {
+            return Ok(WRONG_USAGE);
+        }
+        if !histories.iter().any(|it| is_history(it)) {
+            let used: BTreeSet<_> = pairs.into_iter().map(|it| it.0).collect();
+            for (file, message) in
+                self.leftovers(self.path, |it| seed_of(it).is_none() && !used.contains(it))?
+            {
+                let case = reporter.case(
+                    "histories",
+                    &format!("snapshot {}", file.display()),
+                    Verdict::Invalid,
+                );
+                reporter.add(Run { message, ..case });
+                codes.push(exit_code(Verdict::Invalid));
+            }
+        }
+        Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
+    }
+
+    fn file_of(self, suite: &str, seed: u64) -> PathBuf {
+        self.path.join(suite).join(format!("seed-{seed}.{EXTENSION}"))
+    }
+
+    /// Lets its snapshot decide a run of a batch. An unknown or interrupted run stays as it is.
+    pub(crate) fn review(self, run: &mut Run) -> anyhow::Result<()> {
+        let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
+        let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
+        let Some((summary, findings)) = results.filter(|it| !it.0.run.interrupted) else {
+            return Ok(());
+        };
+        let mut collected = Collected::default();
+        collected.add(&findings, summary.known.as_ref());
+        let file = SnapshotFile::open(&self.file_of(&run.suite, run.seed))?;
+        let comparison =
+            self.options.compare(&file, &collected, Origin::Live).map_err(|it| it.error)?;
+        comparison.apply_to(run);
+        run.scope.not_checked.extend(comparison.not_checked);
+        if comparison.verdict == Verdict::Invalid {
+            run.status = Status::Invalid;
+            run.message = comparison.message;
+            run.details = comparison.details;
+        } else if !comparison.is_match {
+            print_error(&comparison.message);
+        }
+        Ok(())
+    }
+
+    /// Returns an invalid run for each snapshot of `suite` that belongs to none of these `seeds`.
+    pub(crate) fn leftover_runs(
+        self,
+        suite: &str,
+        seeds: impl Iterator<Item = u64>,
+    ) -> Result<Vec<Run>, Failure> {
+        let used: BTreeSet<_> = seeds.map(|it| self.file_of(suite, it)).collect();
+        let run = |(file, message): (PathBuf, String)| {
+            let seed = seed_of(&file);
+            let repeat = crate::cli::command_line();
+            let case = Some(format!("snapshot {}", file.display()));
+            Run { message, case, ..Run::new(suite, seed.unwrap_or(0), Status::Invalid, &repeat) }
+        };
+        let is_unused = |it: &Path| seed_of(it).is_some() && !used.contains(it);
+        Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())
+    }
+
+    /// Returns the snapshots below `directory` for which `is_unused`, each with a message. An update removes them instead.
+    fn leftovers(
+        self,
+        directory: &Path,
+        is_unused: impl Fn(&Path) -> bool,
+    ) -> Result<Vec<(PathBuf, String)>, Failure> {
+        let mut leftovers = Vec::new();
+        if !directory.is_dir() || signal_count() > 0 {
+            return Ok(leftovers);
+        }
+        for file in
+            files_below(directory, &|it: &Path| !it.is_dir() || it != directory && it.is_symlink())?
+        {
+            // Those of insta have the same extension.
+            let is_snapshot = || SnapshotFile::open(&file).is_ok();
+            if !is_unused(&file) || !has_extension(&file, &[EXTENSION]) || !is_snapshot() {
+                continue;
+            }
+            let name = file.display();
+            if self.options.update_snapshot {
+                fs::remove_file(&file)
+                    .with_context(|| format!("failed to remove {name}"))
+                    .map_err(Failure::usage)?;
+                print_error(&format!("The snapshot {name} was left over, and was removed."));
+            } else {
+                let message =
+                    format!("The snapshot {name} is left over; remove it with --update-snapshot.");
+                print_error(&message);
+                leftovers.push((file, message));
+            }
+        }
+        Ok(leftovers)
+    }
+}
+
+/// Returns the seed, if `snapshot` is named like that of a run.
+fn seed_of(snapshot: &Path) -> Option<u64> {
+    snapshot.file_stem()?.to_str()?.strip_prefix("seed-")?.parse().ok()
+}
+
+/// Whether `path` links to a directory that the way to it has passed already.
+fn is_cycle(path: &Path) -> bool {
+    let target = path.canonicalize().ok().filter(|_| path.is_symlink());
+    let mut passed =
+        path.ancestors().skip(1).filter_map(|it| Path::new(".").join(it).canonicalize().ok());
+    target.is_some_and(|target| passed.any(|it| it.starts_with(&target)))
+}
+
+fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|own| extensions.iter().any(|it| own == *it))
+}
+
+/// Returns the paths at or below `path` that are leaves, in order. Hidden files are skipped.
+fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<PathBuf>, Failure> {
+    if is_leaf(path) {
+        return Ok(vec![path.to_owned()]);
+    }
+    let entries = fs::read_dir(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let entries = entries
+        .with_context(|| format!("failed to read {}", path.display()))
+        .map_err(Failure::usage)?;
+    let visible = entries.iter().filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
+    let paths = visible.map(fs::DirEntry::path).filter(|it| !is_cycle(it)).sorted();
+    paths.map(|it| files_below(&it, is_leaf)).flatten_ok().collect()
+}

@@ -1,0 +1,43 @@
+//! The file of one snapshot.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use results::Snapshot;
+
+use crate::cli::text_file;
+
+pub(super) struct SnapshotFile {
+    pub(super) name: String,
+    /// Absolute, because a replay may change the working directory.
+    path: PathBuf,
+    /// `None` if the file does not exist.
+    pub(super) text: Option<String>,
+}
+
+impl SnapshotFile {
+    /// Refuses any other kind of file, so that an update cannot overwrite a history or a suite.
+    pub(super) fn open(path: &Path) -> Result<SnapshotFile> {
+        let name = path.display().to_string();
+        ensure!(!path.exists() || path.is_file(), "the snapshot {name} is not a regular file");
+        let text = match text_file::read(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            text => Some(text.with_context(|| format!("failed to read the snapshot {name}"))?),
+        };
+        ensure!(
+            text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it)),
+            "{name} is not a snapshot of version 2; name another file"
+        );
+        let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
+        Ok(SnapshotFile { name, path, text })
+    }
+
+    pub(super) fn write(&self, snapshot: &Snapshot) -> Result<()> {
+        let write = || -> Result<()> {
+            self.path.parent().map(std::fs::create_dir_all).transpose()?;
+            Ok(results::write_atomically(&self.path, snapshot.to_string().as_bytes())?)
+        };
+        write().with_context(|| format!("failed to update the snapshot {}", self.name))
+    }
+}

@@ -1,0 +1,41 @@
+//! What a record says of explorations: which part of one a call was, and what the parts show together.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use results::batch::Run;
+use serde::{Deserialize, Serialize};
+
+use super::Shard;
+
+/// The part of an exploration that one call was.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Explored {
+    /// The ID of the call in `explore.json`.
+    pub(crate) id: String,
+    /// What is explored.
+    pub(crate) name: String,
+    /// Equal for the shards that divide the same runs.
+    pub(crate) round: String,
+    pub(crate) shard: Shard,
+    #[serde(default)]
+    pub(crate) fails_on_not_checked: bool,
+}
+
+/// An exploration that a merge has united. In reports, its cases replace those of its calls.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct United {
+    /// Its directory.
+    pub(crate) home: PathBuf,
+    /// The IDs of its calls.
+    pub(crate) calls: BTreeSet<String>,
+    /// Its bugs, and last the search.
+    pub(crate) cases: Vec<Run>,
+}
+
+impl Explored {
+    /// Whether both calls were asked for the same shard.
+    pub(super) fn is_same_shard(&self, other: &Explored) -> bool {
+        self.shard != Shard::WHOLE && self.shard == other.shard && self.round == other.round
+    }
+}

@@ -1,0 +1,151 @@
+//! Unites the explorations of equal suites that `schism merge` finds, into one that can be resumed.
+//!
+//! A directory may hold shards, an earlier merge of them, and shards that continue that merge. The runs of each call
+//! are counted once. No bug is dropped, whichever part has it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use itertools::Itertools as _;
+use results::explore::Bug;
+
+use super::shard::copy_run;
+use super::{Explorer, State};
+use crate::trials::batch::{United, ensure_unused};
+use crate::trials::executor::Executor;
+
+/// The name of an exploration's directory in a result. Further ones in a merge get a number.
+const DIRECTORY: &str = "explore";
+
+/// The explorations that were found, by their suites.
+#[derive(Default)]
+pub(crate) struct Parts(BTreeMap<String, Group>);
+
+#[derive(Default)]
+struct Group {
+    /// The states by their calls. None has a base.
+    states: BTreeMap<BTreeSet<String>, Part>,
+    /// The directories in which their runs may be.
+    homes: BTreeSet<PathBuf>,
+}
+
+struct Part {
+    state: State,
+    /// `None` for a base, whose files its shards have.
+    home: Option<PathBuf>,
+}
+
+impl Parts {
+    /// Reads the explorations in the `directory` of a result. Returns an error for each that cannot be read.
+    pub(crate) fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
+        let below = fs::read_dir(directory).into_iter().flatten().flatten();
+        let below = below.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
+        let homes = below.map(|it| it.path()).sorted().chain([directory.to_owned()]);
+        let homes = homes.filter(|it| it.join(State::FILE).exists());
+        homes.filter_map(|home| self.add_state(home).err()).collect()
+    }
+
+    fn add_state(&mut self, home: PathBuf) -> Result<()> {
+        let mut state = State::read(&home)?;
+        // The record of an earlier release does not say which state is its own, so its cases stay as they are.
+        if state.calls.is_empty() {
+            return Ok(());
+        }
+        let is_whole = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
+        ensure!(is_whole, "{} is corrupted", home.join(State::FILE).display());
+        let group = self.0.entry(state.space_id()).or_default();
+        group.homes.insert(home.clone());
+        if let Some(base) = state.base.take() {
+            state.corpus.subtract(&base.corpus);
+            group.states.entry(base.calls.clone()).or_insert(Part { state: *base, home: None });
+        }
+        // Of two copies, one may have been taken while the call was running.
+        let known = group.states.get(&state.calls).filter(|it| it.home.is_some());
+        if known.is_none_or(|it| it.state.results.duration_ms < state.results.duration_ms) {
+            group.states.insert(state.calls.clone(), Part { state, home: Some(home) });
+        }
+        Ok(())
+    }
+
+    /// Writes each united exploration below `directory`. `command` is how the user calls `schism`.
+    pub(crate) fn unite(self, directory: &Path, command: &str) -> Result<Vec<United>> {
+        let unite = |(number, group): (usize, Group)| {
+            let name =
+                if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
+            ensure_unused(directory, &name)?;
+            let explorer = Explorer {
+                home: directory.join(name),
+                executor: Executor::default(),
+                seeds: None,
+                fail_fast: false,
+                command: command.to_owned(),
+                report: |_| {},
+            };
+            let home = &explorer.home;
+            fs::create_dir(home).with_context(|| format!("failed to create {}", home.display()))?;
+            let mut state = group.unite(home)?;
+            explorer.update_commands(&mut state);
+            state.save(home)?;
+            Ok(United { home: home.clone(), cases: state.results.cases(home), calls: state.calls })
+        };
+        (1..).zip(self.0.into_values()).map(unite).collect()
+    }
+}
+
+/// Whether each bug has a symptom, and no run lies outside the exploration.
+fn is_well_formed(state: &State) -> bool {
+    let is_inside =
+        |path: &str| Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
+    let is_sound = |bug: &Bug| {
+        let mut fingerprints = bug.first_run.iter().map(|it| &it.fingerprint);
+        is_inside(&bug.directory)
+            && !bug.first_run.is_empty()
+            && fingerprints.all(|it| is_inside(it))
+    };
+    state.results.bugs.iter().all(is_sound)
+        && state.results.undecided.iter().all(|it| is_inside(&it.directory))
+}
+
+impl Group {
+    /// Returns the state of the whole, and copies the runs that it keeps to `home`.
+    fn unite(self, home: &Path) -> Result<State> {
+        let single: BTreeSet<String> =
+            self.states.keys().filter(|it| it.len() == 1).flatten().cloned().collect();
+        let mut parts = self.states.into_values().collect_vec();
+        // A shard may have gone on after an earlier merge, so such a merge counts only if it has other calls too.
+        parts.sort_by_key(|Part { state: State { calls, .. }, .. }| {
+            (calls.len() > 1 && calls.is_subset(&single), Reverse(calls.len()))
+        });
+        let seed = parts.iter().map(|it| it.state.results.seed).min().unwrap_or_default();
+        let mut whole = State::new(parts[0].state.space.clone(), seed, None);
+        let mut reports = Vec::new();
+        for Part { state, home } in parts {
+            let is_new = state.calls.is_disjoint(&whole.calls);
+            if state.results.seed == seed {
+                whole.numbers.add(&state.numbers);
+            }
+            if is_new {
+                whole.results.add_runs(&state.results);
+                whole.corpus.merge(state.corpus);
+            }
+            whole.calls.extend(state.calls);
+            let report = |bug: Bug| {
+                let run = home.as_ref().map(|it| it.join(&bug.directory)).filter(|it| it.is_dir());
+                (Bug { runs: if is_new { bug.runs } else { 0 }, ..bug }, run)
+            };
+            reports.push(state.results.bugs.into_iter().map(report).collect());
+        }
+        for (bug, run) in Bug::unite(reports) {
+            run.iter().try_for_each(|run| copy_run(run, &home.join(&bug.directory)))?;
+            whole.results.bugs.push(bug);
+        }
+        for name in whole.results.undecided.iter().map(|it| &it.directory) {
+            let run = self.homes.iter().map(|it| it.join(name)).find(|it| it.is_dir());
+            run.iter().try_for_each(|run| copy_run(run, &home.join(name)))?;
+        }
+        Ok(whole)
+    }
+}

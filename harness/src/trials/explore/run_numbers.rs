@@ -1,0 +1,79 @@
+//! Which runs of an exploration have been drawn.
+//!
+//! Numbers are dealt to the shards in turn, so the opening scenarios are divided too. Shards differ in speed, and the
+//! next round begins with the numbers that the slower ones have left.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::trials::batch::Shard;
+
+/// The numbers of the runs that were drawn, finished or not.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct RunNumbers {
+    /// All numbers up to this one.
+    drawn: u64,
+    /// The later ones.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) ahead: BTreeSet<u64>,
+}
+
+impl RunNumbers {
+    pub(super) fn starting_at(first: u64) -> RunNumbers {
+        RunNumbers { drawn: first.wrapping_sub(1), ahead: BTreeSet::new() }
+    }
+
+    /// Takes the lowest free number of `shard`.
+    pub(super) fn take(&mut self, shard: Shard) -> u64 {
+        let mut number = self.drawn.wrapping_add(1);
+        while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
+            number = number.wrapping_add(1);
+        }
+        self.advance();
+        number
+    }
+
+    pub(super) fn add(&mut self, other: &RunNumbers) {
+        self.drawn = self.drawn.max(other.drawn);
+        self.ahead.extend(&other.ahead);
+        self.ahead = self.ahead.split_off(&self.drawn.saturating_add(1));
+        self.advance();
+    }
+
+    fn advance(&mut self) {
+        while self.ahead.remove(&self.drawn.wrapping_add(1)) {
+            self.drawn = self.drawn.wrapping_add(1);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn rounds_of_any_shards_repeat_no_run_and_leave_none_out(
+            rounds in prop::collection::vec(prop::collection::vec(0..9_u64, 1..6), 1..4),
+        ) {
+            let mut merged = RunNumbers::default();
+            let mut taken = BTreeSet::new();
+            for round in rounds {
+                let base = merged.clone();
+                for (number, &runs) in (1..).zip(&round) {
+                    let shard = format!("{number}/{}", round.len()).parse().unwrap();
+                    let mut own = base.clone();
+                    prop_assert!((0..runs).all(|_| taken.insert(own.take(shard))));
+                    merged.add(&own);
+                }
+            }
+            while taken.len() < 200 {
+                prop_assert!(taken.insert(merged.take(Shard::WHOLE)));
+            }
+            prop_assert_eq!(taken.last(), Some(&200));
+        }
+    }
+}

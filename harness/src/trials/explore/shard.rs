@@ -1,0 +1,92 @@
+//! One of several processes that share an exploration through files alone.
+//!
+//! ```text
+//! shards of round 1 -merge-> base -read-> shards of round 2 -merge-> …
+//! ```
+//!
+//! A shard only reads its base. It knows the base's bugs, recipes and run numbers, and counts its own runs from zero.
+//! The files of the base's bugs are dealt to the shards, so that each bug is followed up by one of them, and a merge
+//! needs only the last round.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+use itertools::Itertools as _;
+use results::explore::Bug;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::State;
+use crate::trials::Seeds;
+use crate::trials::batch::{Explored, Shard};
+
+impl State {
+    /// Returns the state of `shard`, which continues this exploration from `from` in the directory `home`.
+    pub(crate) fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<State> {
+        if let Some(own) = self.shard {
+            bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
+        }
+        self.forget_errors();
+        // A base of an earlier release has no ID, and each shard must give it the same.
+        if self.calls.is_empty() {
+            self.calls.insert(hash(&fs::read(from.join(State::FILE))?));
+        }
+        let results = &self.results;
+        let directories = results.bugs.iter().map(|it| &it.directory);
+        let directories = directories.chain(results.undecided.iter().map(|it| &it.directory));
+        for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.has_run(*index)) {
+            copy_run(&from.join(name), &home.join(name))?;
+        }
+        let mut state = State::new(self.space.clone(), results.seed, Some(shard));
+        state.results.bugs = results.bugs.iter().map(|it| Bug { runs: 0, ..it.clone() }).collect();
+        state.numbers = self.numbers.clone();
+        state.corpus = self.corpus.clone();
+        state.base = Some(Box::new(self));
+        Ok(state)
+    }
+
+    /// Registers a new call for the runs `numbers`, and returns what its record says of it.
+    pub(crate) fn begin_call(&mut self, numbers: Option<Seeds>) -> Explored {
+        let id = format!("{:016x}", rand::random::<u64>());
+        self.calls.insert(id.clone());
+        let base = self.base.iter().flat_map(|it| &it.calls).join(" ");
+        let round = format!("{} {} {numbers:?} {base}", self.space_id(), self.results.seed);
+        Explored {
+            id,
+            name: self.results.name.clone(),
+            round: hash(round.as_bytes()),
+            shard: self.shard.unwrap_or(Shard::WHOLE),
+            fails_on_not_checked: false,
+        }
+    }
+
+    /// Returns a hash that is equal for explorations of the same suites, on any machine.
+    pub(super) fn space_id(&self) -> String {
+        let mut space = self.space.clone();
+        space.lacks_fuse = false;
+        hash(secrets::mask(&serde_json::json!(space).to_string()).as_bytes())
+    }
+}
+
+fn hash(bytes: &[u8]) -> String {
+    format!("{:016x}", xxh3_64(bytes))
+}
+
+/// Copies the files of a run, if it is still there.
+pub(super) fn copy_run(from: &Path, to: &Path) -> Result<()> {
+    fn copy(from: &Path, to: &Path) -> io::Result<()> {
+        fs::create_dir_all(to)?;
+        fs::read_dir(from)?.try_for_each(|entry| {
+            let entry = entry?;
+            let target = to.join(entry.file_name());
+            match entry.file_type()? {
+                kind if kind.is_dir() => copy(&entry.path(), &target),
+                kind if kind.is_file() => fs::copy(entry.path(), target).map(drop),
+                _ => Ok(()),
+            }
+        })
+    }
+    let copied = if from.is_dir() { copy(from, to) } else { Ok(()) };
+    copied.with_context(|| format!("failed to copy {} to {}", from.display(), to.display()))
+}

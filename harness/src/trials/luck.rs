@@ -1,0 +1,78 @@
+//! What replays without a failure prove about a bug that shows only in some runs.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// The chance of a wrong conclusion that is tolerated.
+const RISK: f64 = 0.05;
+
+/// How often a bug has shown.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct BugRate {
+    shown: u32,
+    runs: u32,
+}
+
+impl FromStr for BugRate {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<BugRate, &'static str> {
+        let (shown, runs) = text.split_once('/').unwrap_or_default();
+        match (shown.trim().parse(), runs.trim().parse()) {
+            (Ok(shown @ 1..), Ok(runs)) if shown <= runs => Ok(BugRate { shown, runs }),
+            _ => Err("expected the runs that showed the bug and all runs, such as 1/14"),
+        }
+    }
+}
+
+/// Valid runs in a row. It is displayed as what they prove, if the runs are independent.
+pub(crate) struct Passes {
+    pub(crate) count: usize,
+    pub(crate) rate: Option<BugRate>,
+}
+
+impl fmt::Display for Passes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = self.count;
+        let passes =
+            format!("{count} {}", checker::display_name::pluralize("valid run", count as u64));
+        let Some(BugRate { shown, runs }) = self.rate else {
+            let bound = ((1.0 - RISK.powf(1.0 / count as f64)) * 100.0).ceil();
+            return write!(
+                f,
+                "With {passes}, a bug that shows in under {bound} % of runs may remain (95 % confidence). \
+                 If you know how often it showed, add --rate, as in --rate 1/14."
+            );
+        };
+        let miss = 1.0 - f64::from(shown) / f64::from(runs);
+        let luck = miss.powf(count as f64);
+        let chance =
+            if luck < 0.01 { "under 1".to_owned() } else { format!("{:.0}", luck * 100.0) };
+        write!(
+            f,
+            "A bug that shows in {shown} of {runs} runs gives {passes} by luck {chance} % of the time."
+        )?;
+        if luck > RISK {
+            write!(f, " It takes {} to bring that down to 5 %.", RISK.log(miss).ceil())?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn five_passes_say_little_about_a_rare_bug() {
+        let text = |count, rate: &str| Passes { count, rate: rate.parse().ok() }.to_string();
+        assert!(
+            text(5, "1/14")
+                .ends_with("by luck 69 % of the time. It takes 41 to bring that down to 5 %.")
+        );
+        assert!(text(41, "1/14").ends_with("by luck 5 % of the time."));
+        assert!(text(2, "3/3").ends_with("by luck under 1 % of the time."));
+        assert!(text(5, "").contains("under 46 % of runs"));
+        assert!(["0/3", "4/3", "1", "0.5"].iter().all(|it| it.parse::<BugRate>().is_err()));
+    }
+}
