@@ -1,0 +1,103 @@
+"""Tests store.yaml and the steps of its guide, while a client writes through the Service."""
+
+from __future__ import annotations
+
+import os
+import socket
+import threading
+import time
+from itertools import count, pairwise
+
+from namespace import Namespace, example, wait_until
+
+OUTAGE_SECONDS_MAX = 2
+
+
+def ask(address: str, command: str, timeout: float) -> str:
+    """Returns the reply to `command` on a new connection, or the error."""
+    try:
+        with socket.create_connection((address, 6379), timeout) as connection, connection.makefile() as replies:
+            connection.sendall(f"{command}\r\n".encode())
+            line = replies.readline()
+            return (replies.readline() if line.startswith("$") and not line.startswith("$-") else line).strip()
+    except OSError as error:
+        return str(error)
+
+
+class Store:
+    """The StatefulSet, and a client that writes a new key again and again."""
+
+    def __init__(self, space: Namespace) -> None:
+        self.space = space
+        for number in range(3):
+            space.add_volume(f"data-store-{number}")
+        space.apply(example("store.yaml"))
+        self.await_rollout()
+        self.address = space.get("service", "store")["spec"]["clusterIP"]
+        wait_until("the Service", lambda: ask(self.address, "SET first 1", 1) == "+OK")
+        self.acknowledged: dict[int, float] = {}
+        self.is_done = threading.Event()
+        self.writer = threading.Thread(target=self.write, daemon=True)
+        self.writer.start()
+
+    def write(self) -> None:
+        for number in count():
+            if ask(self.address, f"SET key-{number} {number}", 0.5) == "+OK":
+                self.acknowledged[number] = time.monotonic()
+            if self.is_done.wait(0.05):
+                return
+
+    def await_rollout(self) -> None:
+        self.space.kubectl("rollout", "status", "statefulset/store", "--timeout=10m")
+
+    def admin(self, command: str, *arguments: str) -> str:
+        return self.space.kubectl("exec", "store-0", "--", "schism", "store", command, "localhost:6379", *arguments)
+
+    def scale(self, replicas: int) -> None:
+        self.space.kubectl("scale", "statefulset/store", f"--replicas={replicas}")
+        self.await_rollout()
+
+    def check(self) -> None:
+        """Stops the client, and checks that it was served without a long pause and has lost nothing."""
+        self.is_done.set()
+        self.writer.join()
+        outage = max(later - earlier for earlier, later in pairwise([*self.acknowledged.values(), time.monotonic()]))
+        lost = [it for it in self.acknowledged if ask(self.address, f"GET key-{it}", 5) != str(it)]
+        print(f"  {len(self.acknowledged)} writes, {len(lost)} lost; the longest pause took {outage:.2f} s")
+        assert not lost and outage <= OUTAGE_SECONDS_MAX
+
+
+def restarts(space: Namespace) -> None:
+    store = Store(space)
+    for _ in range(int(os.environ["SCHISM_TEST_RESTARTS"])):
+        space.kubectl("rollout", "restart", "statefulset/store")
+        store.await_rollout()
+    store.check()
+
+
+def membership(space: Namespace) -> None:
+    store = Store(space)
+
+    def grow() -> None:
+        space.add_volume("data-store-3")
+        store.scale(4)
+        wait_until("the join", lambda: "store-3" in (text := store.admin("members")) and "joining" not in text)
+
+    def replace(pod: str) -> None:
+        space.kubectl("delete", f"pvc/data-{pod}", f"pod/{pod}")
+        space.add_volume(f"data-{pod}")
+        space.kubectl("wait", "--for=create", f"pod/{pod}")
+        space.kubectl("wait", "--for=condition=Ready", f"pod/{pod}", "--timeout=5m")
+
+    def shrink() -> None:
+        store.admin("leave", "store-3")
+        store.scale(3)
+        space.kubectl("delete", "pvc/data-store-3")
+        assert "store-3" not in store.admin("members")
+
+    grow()
+    replace("store-1")
+    replace("store-3")
+    shrink()
+    grow()
+    store.check()
