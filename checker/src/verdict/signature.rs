@@ -2,7 +2,7 @@
 //!
 //! Two anomalies are the same failure if their checker, their name and their cause are equal. Keys, nodes, times and
 //! counts differ from run to run, and a release may reword its sentences, so none of these counts. A cause is what
-//! the server or a user's program has said, and comes from the history.
+//! the server or a user's program has printed, and comes from the history.
 
 use std::fmt;
 
@@ -15,7 +15,7 @@ use crate::history::History;
 use crate::notes::{Assertions, Crash, CrashRecovery, Quiesce, RunNote as _, Unserved};
 use crate::{AnomalyKind, display_name};
 
-/// What is equal for all occurrences of one failure.
+/// Identifies a failure across runs, for grouping and deduplication.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Signature {

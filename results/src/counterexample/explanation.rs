@@ -52,7 +52,7 @@ fn broken(findings: &[Finding], faults: &[FaultWindow]) -> Option<String> {
     (!parts.is_empty()).then(|| enumerate(&parts))
 }
 
-/// Returns the explanation of an anomaly, with the faults that were in force when its last operation began.
+/// Returns the explanation of an anomaly, with the faults that were active when its last operation began.
 pub(crate) fn because(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
     let named = |fault: &FaultWindow| {
         format!(

@@ -75,12 +75,12 @@ fn without_order(registers: &Registers<'_>, budget: &Budget, meter: &mut Meter) 
             let mut edges: Vec<(u32, u32)> = sessions.chain(sources).collect();
             edges.sort_unstable();
             edges.dedup();
-            let told: Vec<String> =
+            let causes: Vec<String> =
                 edges.iter().map(|(first, second)| telling.cause(*first, *second)).collect();
             format!(
                 "Then {}. However every order in which that holds has another write of the same key \
              between a read and what it returned: a contradiction.",
-                told.join("; ")
+                causes.join("; ")
             )
         },
     )

@@ -13,7 +13,7 @@ use super::Shard;
 pub(crate) struct Explored {
     /// The ID of the call in `explore.json`.
     pub(crate) id: String,
-    /// What is explored.
+    /// The name of the exploration, which names its suites.
     pub(crate) name: String,
     /// Equal for the shards that divide the same runs.
     pub(crate) round: String,
