@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [cases, simulation, kills, recording, disk-model, calibration, semver, mutants, fuzz, peers, targets, findings, engines, kubernetes]
+        stage: [cases, simulation, kills, recording, disk-model, calibration, mutants, fuzz, peers, targets, findings, engines, kubernetes]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.
@@ -25,9 +25,6 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v6
-        with:
-          # The API check reads earlier releases from the history.
-          fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The host's restriction also applies to ordinary users in this container.
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
@@ -35,8 +32,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - if: matrix.stage == 'kills' || matrix.stage == 'recording' || matrix.stage == 'engines'
         run: bash .ci/install /tmp/tools && echo BASH_ENV=/tmp/tools/env >>"$GITHUB_ENV"
-      - if: matrix.stage == 'semver'
-        run: cargo install cargo-semver-checks --version 0.51.0 --locked
       - if: matrix.stage == 'fuzz'
         run: cargo install cargo-fuzz --locked
       - run: cargo ci nightly ${{ matrix.stage }}

@@ -52,7 +52,6 @@
 
 mod algorithms;
 mod anomaly_kind;
-mod compat;
 #[doc(hidden)]
 pub mod display_name;
 mod histories;
@@ -85,8 +84,6 @@ pub use checkers::{
     Scaling, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Starvation,
     Transactions, Uninterrupted,
 };
-#[doc(hidden)]
-pub use compat::{judge, panel, promise};
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
 pub use finding::{

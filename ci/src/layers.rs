@@ -80,10 +80,19 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
 ];
 
+/// The only places where the planner knows of later layers or of the store: a file, and a text in the line.
+const EXCEPTIONS: &[(&str, &str)] = &[
+    // Suites and plans have fields with the enums of all faults, and with the store's types.
+    ("harness/src/plan/fault/mod.rs", "use crate::faults::registry::data::*"),
+    ("harness/src/plan/suite/store_options.rs", "use store::{"),
+    // Any target may declare that it runs `schism node`.
+    ("harness/src/plan/targets/interface.rs", "crate::targets::bundled::parse_marks"),
+];
+
 /// Returns the first import of a later layer, be it direct or through a re-export in `library`, the
 /// text of the crate's `lib.rs`.
 pub(crate) fn layer_complaint(name: &str, source: &str, library: &str) -> Option<String> {
-    LAYERS.iter().filter(|_| !is_exempt(name)).find_map(|(folder, layers)| {
+    LAYERS.iter().filter(|_| !is_test(name)).find_map(|(folder, layers)| {
         let path = name.strip_prefix(folder)?.strip_prefix('/')?;
         let own = path.split(['/', '.']).next()?;
         let Some(at) = layers.iter().position(|layer| *layer == own) else {
@@ -92,7 +101,7 @@ pub(crate) fn layer_complaint(name: &str, source: &str, library: &str) -> Option
             return is_unlisted
                 .then(|| format!("{name}: `{own}` is none of the layers of {folder}"));
         };
-        let code = code_lines(source).collect::<Vec<_>>().join("\n");
+        let code = lines_under_rules(name, source).collect::<Vec<_>>().join("\n");
         let absolute = format!("crate{}::", folder.split_once("/src")?.1.replace('/', "::"));
         let relative = "super::".repeat(path.split('/').filter(|part| *part != "mod.rs").count());
         let paths = code.split(&absolute).skip(1).chain(code.split(&relative).skip(1));
@@ -126,8 +135,15 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|it: char| !it.is_alphanumeric() && it != '_').filter(|word| !word.is_empty())
 }
 
-pub(crate) fn is_exempt(name: &str) -> bool {
-    name.ends_with("/compat.rs") || is_test(name)
+/// Returns the lines of code of the file `name` without its [`EXCEPTIONS`].
+pub(crate) fn lines_under_rules<'a>(
+    name: &'a str,
+    source: &'a str,
+) -> impl Iterator<Item = &'a str> {
+    let is_excepted = move |line: &str| {
+        EXCEPTIONS.iter().any(|(file, text)| *file == name && line.contains(text))
+    };
+    code_lines(source).filter(move |line| !is_excepted(line))
 }
 
 /// Whether only tests compile this file, although it may be in `src`.
@@ -152,7 +168,10 @@ mod tests {
         let message = complaint("harness/src/plan/seed.rs").unwrap_or_default();
         assert!(message.contains("`plan` must not import `run`"), "{message}");
         assert_eq!(complaint("harness/src/trials/mod.rs"), None);
-        assert_eq!(complaint("harness/src/plan/compat.rs"), None);
+        assert_eq!(complaint("harness/src/plan/tests.rs"), None);
+        let excepted = "pub use crate::faults::registry::data::*;";
+        assert_eq!(layer_complaint("harness/src/plan/fault/mod.rs", excepted, ""), None);
+        assert!(layer_complaint("harness/src/plan/mod.rs", excepted, "").is_some());
         assert_eq!(complaint("workloads/src/plan/seed.rs"), None);
         assert!(complaint("results/src/text/table.rs").is_some());
     }

@@ -13,7 +13,6 @@ pub mod mutants;
 pub mod nightly;
 pub mod package;
 mod reasons;
-pub mod semver;
 mod sentences;
 pub mod slow;
 pub mod tidy;

@@ -26,7 +26,6 @@ fn main() -> ExitCode {
         ["nightly", ..] => ci::nightly::run(root, &arguments[1..], report),
         ["soak", ..] => ci::nightly::run(root, &ci::nightly::soak_stages(&words[1..]), report),
         ["mutants", ..] => ci::mutants::run(root, &arguments[1..], report),
-        ["semver", ..] => ci::semver::run(root, &arguments[1..]),
         ["package", ..] => build_package(root, &words[1..]),
         _ => match words.iter().find(|word| STEPS.iter().all(|step| step.name != **word)) {
             None => run_checks(root, &words),
@@ -56,7 +55,6 @@ cargo ci nightly [STAGE[=FILTER,…]…]   runs these stages, or all
 cargo ci mutants [WORD…]               removes conditions from the checkers, and expects tests to fail
     --quick                            unoptimized, with sampled cases
     --test=FILTER                      runs these tests instead of the listed ones
-cargo ci semver [CRATE…] [BASELINE…]   compares the public Rust API with earlier releases
 cargo ci package [PROFILE] [--static]  builds an archive and a wheel; the default profile is {PROFILE}
 
 Nightly stages:

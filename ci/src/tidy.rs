@@ -2,7 +2,7 @@
 //!
 //! - Crates import only the crates that the diagram in ARCHITECTURE.md allows, according to their
 //!   manifests.
-//! - In crates with layers, modules import only earlier layers. Only `compat.rs` is exempt.
+//! - In crates with layers, modules import only earlier layers.
 //! - Below the commands, only the bundled target knows the store, and only the YAML target its definitions.
 //! - Code that runs clusters knows nothing of Compose.
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use crate::layers::{code_lines, is_exempt, layer_complaint};
+use crate::layers::{code_lines, is_test, layer_complaint, lines_under_rules};
 use crate::manifest::names;
 use crate::reasons::{TABLE, unknown_without_reason, unused_reasons, used_reasons};
 use crate::sentences::{KINDS, search_in_sentence, spelled_anomaly};
@@ -145,7 +145,7 @@ fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
 
 /// Returns a violation if generic code of the harness names one target or one fault.
 fn special_case(name: &str, source: &str) -> Option<String> {
-    let path = name.strip_prefix("harness/src/").filter(|_| !is_exempt(name))?;
+    let path = name.strip_prefix("harness/src/").filter(|_| !is_test(name))?;
     let is_in = |folders: &[&str]| folders.iter().any(|it| path.starts_with(it));
     let is_below_faults = is_in(&["plan/", "cluster/", "run/"]);
     if !is_below_faults && !is_in(&["faults/", "targets/yaml/", "targets/templates.rs"]) {
@@ -153,21 +153,16 @@ fn special_case(name: &str, source: &str) -> Option<String> {
     }
     let names_target = |line: &str| {
         names_crate(line, "store")
-            || [
-                "targets::bundled",
-                "targets::yaml",
-                "cluster::control",
-                "(Capability::Instrumented",
-            ]
-            .iter()
-            .any(|it| line.contains(it))
+            || ["targets::bundled", "targets::yaml", "(Capability::Instrumented"]
+                .iter()
+                .any(|it| line.contains(it))
     };
     let names_fault = |line: &str| {
         ["Act::", "FaultSpec::"]
             .iter()
             .any(|it| line.split(it).skip(1).any(|rest| rest.starts_with(char::is_uppercase)))
     };
-    let line = code_lines(source)
+    let line = lines_under_rules(name, source)
         .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
     Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
 }

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Parser;
-use harness::cluster::{Cluster, sandbox};
+use harness::cluster::Cluster;
 use harness::plan::Plan;
 use harness::plan::fault::Impaired;
 use harness::plan::grudge::Grudge;
@@ -29,6 +29,7 @@ use harness::plan::impairment::Impairment;
 use harness::plan::suite::Suite;
 use jiff::Timestamp;
 use results::RunDirectory;
+use sandbox::isolation;
 use tokio::time::sleep;
 
 const PROGRAM: &str = "SCHISM_PROGRAM";
@@ -86,7 +87,7 @@ fn main() -> Result<ExitCode> {
         (arguments.nodes, arguments.loss) = (vec![3], vec![0.05]);
         (arguments.kills, arguments.calm) = (1, 0);
     }
-    sandbox::enter()?;
+    isolation::enter()?;
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     println!(

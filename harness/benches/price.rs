@@ -30,7 +30,6 @@ use anyhow::{Context, Result, anyhow};
 use futures_util::future::try_join_all;
 use harness::cluster::Cluster;
 use harness::cluster::network::fabric::Fabric;
-use harness::cluster::sandbox;
 use harness::plan::Plan;
 use harness::plan::grudge::Grudge;
 use harness::plan::seed::Seed;
@@ -38,6 +37,7 @@ use harness::plan::suite::Suite;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use results::RunDirectory;
+use sandbox::isolation;
 use workloads::connection::Connection;
 
 use commands::process::{Process, command};
@@ -85,7 +85,7 @@ fn main() -> Result<ExitCode> {
     } else {
         Rounds { lives: 1, cuts: 1, loads: 1, requests: 5 }
     };
-    sandbox::enter()?;
+    isolation::enter()?;
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     let scratch = tempfile::tempdir()?;

@@ -19,11 +19,11 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use harness::plan::seed::Seed;
-use harness::run::clock::Clock;
-use harness::run::pacing::Pacing;
-use harness::run::recorder::Recorder;
-use harness::run::seat::Seat;
-use harness::run::worker::{SharedGenerator, Worker};
+use harness::run::clients::pacing::Pacing;
+use harness::run::clients::seat::Seat;
+use harness::run::clients::worker::{SharedGenerator, Worker};
+use harness::run::history::clock::Clock;
+use harness::run::history::recorder::Recorder;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -145,7 +145,11 @@ async fn bare_round(address: SocketAddr, length: Duration) -> f64 {
 fn workload() -> (SharedGenerator, Arc<dyn Connector>) {
     let workload = WorkloadSpec::Register(RegisterOptions::default()).build();
     let generator = workload.generator(Seed(1).stream("workload/register"));
-    (Arc::new(Mutex::new(generator)), workload.connector())
+    (
+        Arc::new(Mutex::new(generator)),
+        workloads::connector(&*workload, &workloads::Speaks::Schism, &[])
+            .expect("the store runs it"),
+    )
 }
 
 /// The echo server, which ends with the benchmark.

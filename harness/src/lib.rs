@@ -9,12 +9,11 @@
 
 pub mod api;
 
-// The layers of ARCHITECTURE.md. Their public items keep compiling, but are not documented.
+// The layers of ARCHITECTURE.md. They are public for the system tests and benchmarks, and may change freely.
 #[doc(hidden)]
 pub mod cli;
 #[doc(hidden)]
 pub mod cluster;
-mod compat;
 #[doc(hidden)]
 pub mod faults;
 #[doc(hidden)]
@@ -26,8 +25,4 @@ pub mod targets;
 mod trials;
 
 #[doc(hidden)]
-pub use compat::*;
-#[doc(hidden)]
 pub use trials::compare::Ratio;
-#[doc(hidden)]
-pub use trials::runner::{RunResult, Runner};

@@ -25,7 +25,6 @@ pub mod bench;
 pub mod browse;
 mod bundle;
 mod chart;
-mod compat;
 mod counterexample;
 mod directory;
 pub mod events;
@@ -43,7 +42,6 @@ mod text;
 mod timeline;
 
 pub use bundle::{Bundle, CrashBundle};
-pub use compat::*;
 #[doc(hidden)]
 pub use counterexample::context::{KeyContext, Losses};
 pub use directory::{DirectoryError, RunDirectory, mark_as_latest, write_atomically, write_report};

@@ -136,8 +136,8 @@ pub fn final_connector(
     select(workload, driver, nodes, true)
 }
 
-pub(crate) fn select(
-    workload: &(impl Workload + ?Sized),
+fn select(
+    workload: &dyn Workload,
     driver: &dyn Driver,
     nodes: &[SocketAddr],
     replica_reads: bool,

@@ -11,8 +11,6 @@
 
 use std::collections::BTreeSet;
 
-pub use crate::compat::in_elements::*;
-
 /// Stands for unreadable text. Workloads only write values of at least one.
 pub const UNREADABLE: i64 = -1;
 

@@ -34,7 +34,6 @@ mod bundled;
 pub mod cas_register;
 mod checker_command;
 pub mod client;
-mod compat;
 pub mod connection;
 pub mod custom;
 mod driver;

@@ -9,9 +9,7 @@ use rand::rngs::ChaCha8Rng;
 use crate::antithesis::Assertions;
 use crate::checker_command::CheckerCommand;
 use crate::client::Connector;
-use crate::compat;
-use crate::driver::{self, ClientOptions};
-use crate::foreign::Speaks;
+use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::operation_kind::OperationKind;
 use crate::promise::Datatype;
@@ -123,23 +121,6 @@ pub trait Workload: Send + Sync {
     /// resolves aliases such as `get`, and turns maps into lists of pairs.
     fn restore(&self, parsed: Invocation) -> Invocation {
         parsed
-    }
-
-    /// Superseded by [`crate::connector`] with [`Speaks::Schism`].
-    fn connector(&self) -> Arc<dyn Connector> {
-        compat::bundled_connector(self)
-    }
-    /// Superseded by [`crate::connector`].
-    fn connector_to(&self, server: &Speaks, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        compat::connector_to(self, server, nodes)
-    }
-    /// Superseded by [`crate::final_connector`].
-    fn final_connector_to(
-        &self,
-        server: &Speaks,
-        nodes: &[SocketAddr],
-    ) -> Option<Arc<dyn Connector>> {
-        driver::select(self, server, nodes, true).ok().or_else(|| self.connector_to(server, nodes))
     }
 }
 

@@ -57,6 +57,14 @@ impl Checker for Survey {
         self.required.awaited_data()
     }
 
+    fn is_missing_data(&self, finding: &Finding) -> bool {
+        self.required.is_missing_data(finding)
+    }
+
+    fn needs_all_replicas(&self) -> bool {
+        self.required.needs_all_replicas()
+    }
+
     fn check(&self, history: &History) -> Finding {
         let mut finding = self.required.check(history);
         let is_violated = finding.verdict == Verdict::Invalid;

@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::compat as by_name;
 use super::obligation::Obligation;
 use crate::AnomalyKind;
 use crate::history::History;
@@ -48,8 +47,7 @@ impl std::fmt::Display for Verdict {
 
 /// Checks a history against one property. Deterministic: the same history gives the same finding.
 ///
-/// The provided methods tell the harness how to end a run, and a wrapper should forward them. For
-/// wrappers that predate them, their defaults match the built-in checker of the same name, if any.
+/// The provided methods tell the harness how to end a run, and a wrapper should forward them.
 pub trait Checker: Send + Sync {
     /// The name of this checker in suites, findings and reports.
     fn name(&self) -> &'static str;
@@ -58,23 +56,23 @@ pub trait Checker: Send + Sync {
     /// Returns the data that it expects at the end of a run, and that a correct database may return
     /// late. The harness repeats its reads while that data is missing. By default there is none.
     fn awaited_data(&self) -> Option<AwaitedData> {
-        by_name::awaited_data(self.name())
+        None
     }
     /// Whether `finding`, which is not valid, shows nothing worse than missing data. If so, a drain
     /// is repeated, and an interruption of the repeated reads makes the finding unknown. By default
     /// this is true if the checker has [`awaited_data`](Checker::awaited_data).
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        by_name::is_missing_data(self.name(), finding).unwrap_or(self.awaited_data().is_some())
+    fn is_missing_data(&self, _finding: &Finding) -> bool {
+        self.awaited_data().is_some()
     }
     /// Whether its verdict is unknown unless every replica answers the final replica reads. The
     /// harness then also waits for followers. False by default.
     fn needs_all_replicas(&self) -> bool {
-        by_name::needs_all_replicas(self.name())
+        false
     }
     /// Whether it checks that enough operations succeeded, so that its workload needs no other such
     /// check. False by default.
     fn checks_activity(&self) -> bool {
-        by_name::checks_activity(self.name())
+        false
     }
     /// Returns its obligation for each key that the rounds of one `kind` have read. With `None` it has
     /// none there, or only the one that [`awaited_data`](Checker::awaited_data) implies.

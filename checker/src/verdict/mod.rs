@@ -1,6 +1,5 @@
 //! What checkers return: findings, their signatures, reasons for Unknown, isolation levels, and the shrinking of counterexamples.
 
-mod compat;
 pub(crate) mod crash_cause;
 pub mod finding;
 pub mod level;

@@ -13,10 +13,6 @@ pub(super) struct Prerequisite {
 impl Prerequisite {
     pub(super) const CARGO_FUZZ: Self =
         Self { probe: "cargo fuzz --version", description: "`cargo install cargo-fuzz --locked`" };
-    pub(super) const SEMVER_CHECKS: Self = Self {
-        probe: "cargo semver-checks --version",
-        description: "`cargo install cargo-semver-checks --version 0.51.0 --locked`",
-    };
     pub(super) const CPP: Self =
         Self { probe: "${CXX:-c++} --version", description: "a C++ compiler" };
     pub(super) const NAMESPACES: Self = Self {

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::{Job, Prerequisite, Stage};
 use crate::command::{cargo, output, run, target_directory};
-use crate::{mutants, semver};
+use crate::mutants;
 
 pub(super) const STAGES: &[Stage] = &[
     Stage {
@@ -46,12 +46,6 @@ pub(super) const STAGES: &[Stage] = &[
         about: "each defect must be found without a retry, nine times in ten; filters: a fault, defect, launch",
         prerequisites: &[Prerequisite::NAMESPACES],
         run: measure_calibration,
-    },
-    Stage {
-        name: "semver",
-        about: "`cargo ci semver`; filters: crates, baselines",
-        prerequisites: &[Prerequisite::SEMVER_CHECKS],
-        run: |job| semver::run(job.root, &job.filters),
     },
     Stage {
         name: "mutants",
@@ -107,7 +101,7 @@ const FUZZ_SEEDS: &[(&str, &str)] = &[
     ("history", "ci/fuzz/seeds"),
     ("resp", "ci/fuzz/seeds"),
     ("suite", "ci/suites"),
-    ("suite", "harness/tests/compat"),
+    ("suite", "ci/examples"),
 ];
 
 /// A suite from the table of `.ci/old-releases` for each target with a ready-made client.

@@ -6,7 +6,6 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod clocks;
-mod compat;
 pub(crate) mod delays;
 mod disks;
 pub mod hosts;
@@ -37,11 +36,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::sandbox::process::{ExitEvidence, StateEvidence};
 use anyhow::{Context, Result};
 use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use results::events::EventKind;
+use sandbox::process::{ExitEvidence, StateEvidence};
 use workloads::antithesis::Assertions;
 
 use crate::cluster::instance::{ProcessOrder, Request};
@@ -55,7 +54,6 @@ use crate::plan::suite::Timeouts;
 use crate::plan::targets::NodeGroup;
 use crate::plan::targets::interface::{Deployment, TargetLookup as _};
 use crate::plan::targets::keyspaces::KeyspaceApi;
-pub use compat::*;
 pub use disks::Disk;
 pub(crate) use instance::DataLocation;
 pub(crate) use links::HeldPackets;

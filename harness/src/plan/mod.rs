@@ -7,7 +7,6 @@
 
 pub(crate) mod aliases;
 pub(crate) mod bench;
-mod compat;
 pub mod configuration;
 pub mod fault;
 mod promises;

@@ -24,11 +24,11 @@
 //! ```
 
 pub(crate) mod bench;
-pub(crate) mod clients;
+pub mod clients;
 mod conductor;
 pub(crate) mod evidence;
 pub mod final_reads;
-pub(crate) mod history;
+pub mod history;
 pub mod judge;
 mod lost_host;
 pub mod nemesis;
@@ -38,18 +38,15 @@ pub mod quiesce;
 pub(crate) mod supervisor;
 mod timeline;
 
-// The public modules of earlier releases.
-pub use clients::{arrivals, pacing, seat, worker};
-pub use history::{clock, recorder};
-
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use results::RunDirectory;
 use results::events::Journal;
+use sandbox::disk;
 
 use crate::cluster::quiescence::quiesce;
-use crate::cluster::{Cluster, disk, marks};
+use crate::cluster::{Cluster, marks};
 use crate::plan::Plan;
 use crate::plan::targets::Capability;
 use crate::run::clients::Clients;

@@ -1,7 +1,7 @@
 //! The databases under test. Each implements [`Target`]: the bundled store, a server that YAML
 //! describes, a Compose file, and whatever a program passes to [`register`].
 
-pub(crate) mod bundled;
+pub mod bundled;
 mod compose;
 pub(crate) mod registry;
 pub(crate) mod templates;

@@ -15,7 +15,7 @@ use serde::Deserialize;
 /// registers its targets, workloads and faults, and then calls [`cli::main`](crate::cli::main).
 ///
 /// ```no_run
-/// let runner = harness::Runner::new("schism", "target/runs");
+/// let runner = harness::api::Runner::new("schism", "target/runs");
 /// runner.run("tests/partitions.yaml", 1)?.assert_valid();
 /// # anyhow::Ok(())
 /// ```

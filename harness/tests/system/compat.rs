@@ -1,21 +1,4 @@
-//! Tests that the files, options and Rust paths of earlier releases still work. The fixtures are in
-//! `harness/tests/compat`.
-
-#[rustfmt::skip]
-#[path = "../compat/3c3ef07/paths.rs"]
-mod paths_3c3ef07;
-#[rustfmt::skip]
-#[path = "../compat/97ef80c/paths.rs"]
-mod paths_97ef80c;
-#[rustfmt::skip]
-#[path = "../compat/bc3ef6f/paths.rs"]
-mod paths_bc3ef6f;
-#[rustfmt::skip]
-#[path = "../compat/f65f71c/paths.rs"]
-mod paths_f65f71c;
-#[rustfmt::skip]
-#[path = "../compat/f72168b/paths.rs"]
-mod paths_f72168b;
+//! Tests that the files of earlier releases still open. The fixtures are in `harness/tests/compat`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -30,12 +13,6 @@ const RELEASES: [&str; 5] = ["f72168b", "97ef80c", "3c3ef07", "f65f71c", "bc3ef6
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     project("harness/tests/compat").join(release).join(name)
-}
-
-/// Returns the distinct lines of a file that every release has.
-fn lines(name: &str) -> Vec<String> {
-    let texts = RELEASES.map(|release| fs::read_to_string(fixture(release, name)).unwrap());
-    texts.iter().flat_map(|text| text.lines()).unique().map(str::to_owned).collect()
 }
 
 /// Returns the files in one folder of all releases. The latest has only those that were new in it.
@@ -127,17 +104,6 @@ fn a_plan_is_replayed() {
 }
 
 #[test]
-fn every_suite_is_accepted() {
-    let here = Workspace::new();
-    for path in files("suites") {
-        expect(here.command("run --plan-only").arg(path), 0);
-    }
-    for path in files("tables") {
-        expect(here.command("matrix --print").arg(path), 0);
-    }
-}
-
-#[test]
 fn a_benchmark_file_is_run() {
     let line = "bench --records 10 --rates 20 --warm-up 0s --duration 1s --timeout 1m";
     expect(Workspace::new().command(line).arg(fixture("97ef80c", "bench.yaml")), 0);
@@ -150,34 +116,4 @@ fn the_client_protocol_and_test_templates_still_find_a_race() {
     let here = copy_of(&fixture("97ef80c", "own-server"));
     assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "stale read");
     assert_has(&here.schism("run template.yaml --seed 1", 1).out, "failed test command");
-}
-
-#[test]
-fn every_option_is_still_there() {
-    let (here, lines) = (Workspace::new(), lines("flags.tsv"));
-    for (command, options) in lines.iter().map(|it| it.split_once('\t').unwrap()).into_group_map() {
-        let help = here.schism(&format!("{} --help", command.trim_start_matches("top")), 0).out;
-        for option in options {
-            assert!(
-                help.split([' ', ',', ']', '\n']).contains(&option),
-                "`schism {command}` has no {option}"
-            );
-        }
-    }
-}
-
-#[test]
-fn every_property_and_model_can_be_asked_for() {
-    let run = copy_of(&fixture("f72168b", "run"));
-    for (option, list) in [("-p", "promises.txt"), ("-m", "models.txt")] {
-        for value in lines(list).iter().flat_map(|line| line.split_whitespace()).unique() {
-            let output = run.command("check history.jsonl").args([option, value]).output().unwrap();
-            // The history is a register's with a stale read. Most other checks do not apply to it.
-            let codes = if matches!(value, "linearizability" | "register") { 1..=1 } else { 0..=2 };
-            assert!(
-                output.status.code().is_some_and(|it| codes.contains(&it)),
-                "{option} {value}: {output:?}"
-            );
-        }
-    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Budget, Verdict};
-use harness::Runner;
+use harness::api::Runner;
 use harness::plan::Plan;
 use harness::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use harness::targets::{Capability, Launch, NodeContext, ReplicaState, Target};

@@ -51,6 +51,10 @@ impl Checker for LostWrites {
         true
     }
 
+    fn needs_all_replicas(&self) -> bool {
+        true
+    }
+
     fn check(&self, history: &History) -> Finding {
         let keys = self.written_keys(history);
         let anomalies: Vec<Anomaly> = keys.iter().filter_map(Key::first_loss).collect();

@@ -1,11 +1,13 @@
 //! Tests how clients record replies that are wrong, late or incomplete, and lost connections.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use checker::{Function, Value};
 use workloads::{
-    Client, Completion, Invocation, MvRegisterOptions, RegisterOptions, SetOptions, WorkloadSpec,
+    Client, Completion, Connector, Invocation, MvRegisterOptions, RegisterOptions, SetOptions,
+    Speaks, WorkloadSpec,
 };
 
 use crate::fake::{Act, Fake, say};
@@ -27,8 +29,12 @@ fn mv_register() -> WorkloadSpec {
     WorkloadSpec::MvRegister(MvRegisterOptions::default())
 }
 
+fn bundled_connector(spec: &WorkloadSpec) -> Arc<dyn Connector> {
+    workloads::connector(&*spec.build(), &Speaks::Schism, &[]).unwrap()
+}
+
 async fn connect(spec: &WorkloadSpec, address: SocketAddr, timeout: Duration) -> Box<dyn Client> {
-    spec.build().connector().connect(address, timeout).await.expect("the store listens")
+    bundled_connector(spec).connect(address, timeout).await.expect("the store listens")
 }
 
 fn read() -> Invocation {
@@ -275,7 +281,7 @@ async fn nobody_listening_is_an_error_of_connecting() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     drop(listener);
-    let refused = register().build().connector().connect(address, PATIENT).await;
+    let refused = bundled_connector(&register()).connect(address, PATIENT).await;
     assert_eq!(refused.err().unwrap().kind(), std::io::ErrorKind::ConnectionRefused);
 }
 

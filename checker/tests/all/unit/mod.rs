@@ -1,6 +1,5 @@
 //! Tests of single modules. They are here so that the library is compiled only once.
 
-mod compat;
 mod format;
 mod graph;
 mod mixed_types;

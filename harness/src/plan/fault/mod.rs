@@ -26,7 +26,7 @@ pub(crate) use sandbox::disk::{Breakpoint, CorruptionMode};
 pub use sandbox::disk::{Decay, FileOperation, FilePattern, Point};
 pub use victims::{AtOnce, ProcessSpec};
 
-pub use crate::plan::compat::fault_types::*;
+pub use crate::faults::registry::data::*;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Suite;
 pub(crate) use interface::{AnyFault, FaultAct, FaultOptions, Tag};

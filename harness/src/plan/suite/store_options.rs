@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use super::locate::locate;
 use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
-pub(crate) use crate::plan::compat::{Bug, ConflictPolicy, Keyspace, Level, Sync};
 use crate::plan::configuration::Weights;
 use crate::plan::scale::Policy;
 use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};
 use crate::plan::targets::{Capability, Description, TargetSpec};
+pub(crate) use store::{Bug, Keyspace, Level, Policy as ConflictPolicy, Sync};
 
 /// The bundled store's name as a target.
 pub(crate) const TARGET: &str = "schism";

@@ -16,8 +16,8 @@ use super::membership::MembershipApi;
 use super::{
     Capability, DEFAULT_PORT, IsolatedRead, Launch, NodeContext, NodeGroup, Quorums, Sign,
 };
+use crate::plan::Plan;
 use crate::plan::suite::{Mistake, Suite};
-use crate::plan::{Plan, compat};
 
 /// A database under test: how its nodes start, how they report their state, and its clients.
 ///
@@ -63,13 +63,13 @@ pub trait Target: Send + Sync {
     /// Whether the server runs in its own namespaces, where clock and disk faults reach it from outside.
     #[doc(hidden)]
     fn is_sandboxed(&self) -> bool {
-        compat::is_sandboxed(&self.capabilities())
+        !self.capabilities().contains(&Capability::Instrumented)
     }
 
     /// Parses the coverage marks that the nodes have recorded in their files `marks`.
     #[doc(hidden)]
     fn recorded_marks(&self, text: &str) -> Marks {
-        compat::recorded_marks(&self.capabilities(), text)
+        if self.is_sandboxed() { Marks::new() } else { crate::targets::bundled::parse_marks(text) }
     }
 
     /// Returns what concerns the nodes as a whole.

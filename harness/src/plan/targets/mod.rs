@@ -52,9 +52,6 @@ pub use sandbox::process::StopSignal;
 use crate::plan::schema::values::{DurationText, TargetName};
 use crate::plan::suite::StoreOptions;
 
-#[doc(hidden)]
-pub use TargetSpec as Target;
-
 /// The port for clients if a target names none.
 pub(crate) const DEFAULT_PORT: u16 = 7000;
 

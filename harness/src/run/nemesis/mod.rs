@@ -15,7 +15,6 @@
 
 mod binding;
 mod changes;
-mod compat;
 pub(crate) mod control;
 mod corruption;
 mod disk_loss;

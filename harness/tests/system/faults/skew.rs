@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use harness::cluster::control;
-use harness::cluster::skew::{ClockController, Reading, preload, true_micros};
 use harness::plan::skew::{ClockFunction, Skew};
+use harness::targets::bundled::control;
 use jiff::SignedDuration;
+use sandbox::clock::{ClockController, Reading, preload, true_micros};
 use store::client::resp::Reply;
 use workloads::connection::Connection;
 

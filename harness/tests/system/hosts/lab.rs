@@ -16,9 +16,9 @@ use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use harness::cluster::sandbox::{fork_setup, namespaces::new_network};
 use nix::sched::{CloneFlags, setns};
 use nix::unistd::Pid;
+use sandbox::isolation::{fork_setup, namespaces::new_network};
 use tempfile::TempDir;
 
 use crate::require;

@@ -74,7 +74,7 @@ fn every_yaml_example_parses() {
 #[ignore = "slow tier"]
 fn a_live_run_matches_the_snapshot_in_the_guide() {
     let here = Workspace::new();
-    let runner = harness::Runner::new(SCHISM, here.path("runs"));
+    let runner = harness::api::Runner::new(SCHISM, here.path("runs"));
     let suite = here.schism("suites stale-reads", 0).out;
     let mut suite: Value = serde_yaml::from_str(&suite).unwrap();
     suite["workloads"][0]["workload"]["register"]["checkers"] = vec!["stale-reads"].into();

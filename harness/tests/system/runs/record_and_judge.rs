@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use checker::{Function, History, Value, Verdict};
 use harness::plan::seed::Seed;
-use harness::run::clock::Clock;
+use harness::run::clients::pacing::Pacing;
+use harness::run::clients::seat::Seat;
+use harness::run::clients::worker::Worker;
 use harness::run::final_reads::FinalReads;
-use harness::run::pacing::Pacing;
-use harness::run::recorder::Recorder;
-use harness::run::seat::Seat;
-use harness::run::worker::Worker;
+use harness::run::history::clock::Clock;
+use harness::run::history::recorder::Recorder;
 use tokio::sync::watch;
 use workloads::{
     BoxFuture, Client, Completion, Connector, Invocation, RegisterOptions, SetOptions, Workload,

@@ -23,9 +23,7 @@ fn odd_values() -> Vec<Value> {
 /// Returns the suites of the repository: all YAML files with `workloads`, except the tables of `schism matrix`.
 fn suites() -> Vec<(PathBuf, Value)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut open: Vec<_> = ["../ci/suites", "../ci/examples", "tests/compat/f72168b/suites"]
-        .map(|it| root.join(it))
-        .into();
+    let mut open: Vec<_> = ["../ci/suites", "../ci/examples"].map(|it| root.join(it)).into();
     let mut suites = Vec::new();
     while let Some(path) = open.pop() {
         if path.ends_with("examples/library") || path.ends_with("examples/kubernetes") {

@@ -21,7 +21,7 @@ async fn connect(protocol: Speaks, workload: &str, server: SocketAddr) -> Box<dy
     let yaml = format!("{workload}: {{}}");
     let spec: WorkloadSpec =
         singleton_map::deserialize(serde_yaml::Deserializer::from_str(&yaml)).unwrap();
-    let connector = spec.build().connector_to(&protocol, &[]).unwrap();
+    let connector = workloads::connector(&*spec.build(), &protocol, &[]).unwrap();
     connector.connect(server, TIMEOUT).await.unwrap()
 }
 

@@ -11,10 +11,10 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use harness::cluster::disk::{FaultyDisk, Hits, Lost, Orders, Remains, damage, lose_power};
 use harness::plan::fault::{Decay, Point};
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
+use sandbox::disk::{FaultyDisk, Hits, Lost, Orders, Remains, damage, lose_power};
 use store::Sync;
 use store::storage::engine::{Batch, Engine};
 use store::storage::lsm::{Lsm, Options};

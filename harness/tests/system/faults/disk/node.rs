@@ -8,10 +8,10 @@ use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use harness::cluster::disk::{Hits, Lost, Orders, Remains, damage, lose_power};
 use harness::plan::fault::Decay;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
+use sandbox::disk::{Hits, Lost, Orders, Remains, damage, lose_power};
 use store::client::resp::Reply;
 use tokio::runtime::{Builder, Runtime};
 use workloads::Trouble;

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use harness::cluster::skew::{ClockController, preload};
 use harness::plan::skew::Skew;
 use jiff::SignedDuration;
+use sandbox::clock::{ClockController, preload};
 use serde_json::json;
 
 use crate::require;

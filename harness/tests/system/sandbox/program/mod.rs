@@ -19,12 +19,12 @@ use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use harness::cluster::sandbox;
-use harness::cluster::sandbox::Inside;
 use harness::plan::seed::Seed;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
+use sandbox::isolation;
+use sandbox::isolation::Inside;
 
 /// The test binary becomes this program when its file has this name.
 pub(crate) const NAME: &str = "sandbox_probe";
@@ -40,11 +40,11 @@ pub(crate) fn main() -> Result<()> {
         ["echo", address] => node::echo(address.parse()?),
         ["stubborn"] => node::stubborn(),
         ["exit", code] => {
-            sandbox::enter()?;
+            isolation::enter()?;
             std::process::exit(code.parse()?)
         }
         ["doctor"] => {
-            for probe in harness::cluster::doctor::probe() {
+            for probe in sandbox::doctor::probe() {
                 say(&probe.name, format!("{:?}", probe.outcome))?;
             }
             Ok(())
@@ -52,14 +52,14 @@ pub(crate) fn main() -> Result<()> {
         ["threads"] => {
             let (release, held) = std::sync::mpsc::channel::<()>();
             let second = std::thread::spawn(move || held.recv());
-            say("refused", sandbox::enter().expect_err("two threads cannot enter"))?;
+            say("refused", isolation::enter().expect_err("two threads cannot enter"))?;
             drop(release);
             drop(second.join());
             Ok(())
         }
         ["masked"] => {
             mask_proc()?;
-            let inside = sandbox::enter()?;
+            let inside = isolation::enter()?;
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(async {
                 place(&inside)?;
@@ -67,12 +67,12 @@ pub(crate) fn main() -> Result<()> {
             })
         }
         ["suicide"] => {
-            sandbox::enter()?;
+            isolation::enter()?;
             nix::sys::signal::raise(nix::sys::signal::Signal::SIGKILL)?;
             bail!("survived SIGKILL")
         }
         [scenario] => {
-            let inside = sandbox::enter()?;
+            let inside = isolation::enter()?;
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(play(scenario, &inside))
         }

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use harness::cluster::network::fabric::Fabric;
-use harness::cluster::process::{NodeProcess, Start};
 use harness::plan::grudge::Grudge;
 use harness::plan::impairment::Impairment;
+use sandbox::process::{NodeProcess, Start};
 
 use super::{DEADLINE, PORT, SEED, names, say};
 
