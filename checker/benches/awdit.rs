@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use checker::{History, Options, Promise, Terms};
+use checker::{History, Options, Property, Terms};
 use cpu_time::cpu_of_children;
 use process::{JUDGE, Removed, load, memory_of};
 use rand::rngs::ChaCha8Rng;
@@ -113,5 +113,5 @@ fn check(level: &str, file: &Path) {
     let history =
         History::read(BufReader::new(File::open(file).unwrap()), &Options::default()).unwrap();
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    println!("{}", level.parse::<Promise>().unwrap().checker(&terms).check(&history).verdict);
+    println!("{}", level.parse::<Property>().unwrap().checker(&terms).check(&history).verdict);
 }

@@ -17,7 +17,7 @@ use std::io::{BufReader, BufWriter, Write};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use checker::{Event, Function, History, Operation, Options, Promise, Terms, Value, Verdict};
+use checker::{Event, Function, History, Operation, Options, Property, Terms, Value, Verdict};
 use cpu_time::cpu_of_children;
 use process::{JUDGE, Removed, load};
 use simulator::{CausalStore, Counter, Queue, Workload, items};
@@ -190,7 +190,7 @@ fn check(property: &str, file: &str) {
     let (start, terms) = (Instant::now(), Terms { is_initial_unknown: true, ..Terms::default() });
     let checkers = match property {
         INFERRED => checker::for_history(&history, &terms),
-        _ => vec![property.parse::<Promise>().unwrap().checker(&terms)],
+        _ => vec![property.parse::<Property>().unwrap().checker(&terms)],
     };
     let findings = checker::check_all(&history, &checkers);
     let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));

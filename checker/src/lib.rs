@@ -75,7 +75,7 @@ pub use algorithms::linearizability::custom::{
     check, check_within,
 };
 pub use algorithms::linearizability::{model, pbs, search, zones};
-pub use algorithms::orders::sessions::promises::Promise as SessionPromise;
+pub use algorithms::orders::sessions::promises::SessionGuarantee;
 pub use anomaly_kind::AnomalyKind;
 pub use checkers::{
     Activity, Assertions, Availability, Bank, Causal, Commands, Convergence, CorruptValues,
@@ -98,10 +98,10 @@ pub use history::{History, HistoryError};
 pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
 pub use operation::{Operation, Outcome};
-pub use properties::Promise;
+pub use properties::Property;
 pub use properties::terms::Terms;
 pub use search::Budget;
-pub use selection::{check_all, for_history, usual_promise};
+pub use selection::{check_all, for_history, usual_property};
 #[doc(hidden)]
 pub use verdict::crash_cause::CrashCause;
 #[doc(hidden)]

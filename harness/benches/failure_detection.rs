@@ -115,7 +115,7 @@ async fn measure(nodes: usize, interval_ms: u64, loss: f64, arguments: &Argument
     cluster.ready().await?;
     if loss > 0.0 {
         let (links, how) = (Grudge::shatter(&names), Impairment { loss, ..Impairment::default() });
-        cluster.impair(0, &Impaired { links, how })?;
+        cluster.links().impair(0, &Impaired { links, how })?;
     }
     let calm = names.iter().map(|name| Log::from_now(&directory.node(name)));
     let calm = calm.collect::<Result<Vec<_>>>()?;
@@ -154,7 +154,7 @@ async fn kill(
     cluster.kill(std::slice::from_ref(victim)).await?;
     let down = all_noticed(&others, victim, "Down").await?;
     let others = logs()?;
-    cluster.start_again(std::slice::from_ref(victim)).await?;
+    cluster.restart(std::slice::from_ref(victim)).await?;
     all_noticed(&others, victim, "Up").await?;
     down.into_iter().map(|at| Ok(killed.duration_until(at).try_into()?)).collect()
 }

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 use harness::plan::seed::Seed;
 use harness::run::clients::pacing::Pacing;
-use harness::run::clients::seat::Seat;
+use harness::run::clients::slot::ClientSlot;
 use harness::run::clients::worker::{SharedGenerator, Worker};
 use harness::run::history::clock::Clock;
 use harness::run::history::recorder::Recorder;
@@ -94,7 +94,7 @@ async fn recorded_round(address: SocketAddr, length: Duration) -> (f64, f64) {
         .map(|number| Worker {
             number,
             workers: WORKERS,
-            seat: Seat::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
+            seat: ClientSlot::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
             generator: generator.clone(),
             recorder: recorder.clone(),
             pacing: Pacing::AtOnce,
@@ -147,7 +147,7 @@ fn workload() -> (SharedGenerator, Arc<dyn Connector>) {
     let generator = workload.generator(Seed(1).stream("workload/register"));
     (
         Arc::new(Mutex::new(generator)),
-        workloads::connector(&*workload, &workloads::Speaks::Schism, &[])
+        workloads::connector(&*workload, &workloads::Protocol::Schism, &[])
             .expect("the store runs it"),
     )
 }

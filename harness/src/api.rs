@@ -25,9 +25,9 @@ pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
 pub use workloads::{
     BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
-    Connector, Datatype, Driver, Generator, Invocation, OperationKind, Operations, OptionsError,
-    Speaks as Protocol, Standing as Leadership, Variation, Workload, WorkloadOptions,
-    antithesis::Assertions, registry::register as register_workload, test_template::QuietRequests,
+    Connector, Datatype, Driver, Generator, Invocation, Leadership, OperationKind, Operations,
+    OptionsError, Protocol, Variation, Workload, WorkloadOptions, antithesis::Assertions,
+    registry::register as register_workload, test_template::QuietRequests,
 };
 
 #[doc(inline)]
@@ -37,9 +37,9 @@ pub use crate::{
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::{Plan, fault::Impaired, suite::Suite},
     targets::{
-        Capability, Launch, MayExit, Mistake as ValidationError, NodeContext, NodeGroup, NodeKind,
-        Peer, ReplicaState, RestartPolicy, Sign as MarkSource, StartCondition, Status, Target,
-        membership, register as register_target,
+        Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer,
+        ReplicaState, RestartPolicy, StartCondition, Status, Target, ValidationError, membership,
+        register as register_target,
     },
     trials::runner::{RunResult, Runner},
 };

@@ -23,7 +23,7 @@ use crate::activity::FullActivity;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{
-    Datatype, Generator, Invocation, Promise, Variation, Workload, WorkloadOptions, promise,
+    Datatype, Generator, Invocation, KeyProperty, Variation, Workload, WorkloadOptions, promise,
 };
 
 /// The share of compare-and-sets that expect one of the last three values written, seen or not.
@@ -76,8 +76,8 @@ impl Workload for CasRegisterOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        let checker = |property: &Promise| match property {
-            Promise::Linearizability => {
+        let checker = |property: &KeyProperty| match property {
+            KeyProperty::Linearizability => {
                 Box::new(CasChecker { keyspace: self.keyspace.clone(), budget: budget.clone() })
             }
             other => promise::checker(*other, &self.keyspace, replicas, &Terms::default()),

@@ -19,7 +19,7 @@ use store::client::resp::Reply;
 use tokio::time::{Instant, Sleep};
 
 use crate::RespStream;
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
 
 /// A connection to one node.
 pub struct Connection {
@@ -58,15 +58,15 @@ impl Connection {
         self.broken = true;
     }
 
-    /// Sends a request and returns its reply. An error reply is returned as [`Trouble::Refused`].
-    pub async fn request(&mut self, arguments: &[impl AsRef<[u8]>]) -> Result<Reply, Trouble> {
+    /// Sends a request and returns its reply. An error reply is returned as [`RequestError::Refused`].
+    pub async fn request(&mut self, arguments: &[impl AsRef<[u8]>]) -> Result<Reply, RequestError> {
         let mut reply = Reply::Nil;
         self.exchange(&[arguments], |it| reply = it).await?;
-        if let Reply::Error(text) = reply { Err(Trouble::Refused(text)) } else { Ok(reply) }
+        if let Reply::Error(text) = reply { Err(RequestError::Refused(text)) } else { Ok(reply) }
     }
 
     /// Sends several requests at once, and returns their replies, error replies included.
-    pub async fn pipeline(&mut self, requests: &[Vec<String>]) -> Result<Vec<Reply>, Trouble> {
+    pub async fn pipeline(&mut self, requests: &[Vec<String>]) -> Result<Vec<Reply>, RequestError> {
         let mut replies = Vec::new();
         self.exchange(requests, |it| replies.push(it)).await?;
         Ok(replies)
@@ -76,21 +76,21 @@ impl Connection {
         &mut self,
         requests: &[impl AsRef<[A]>],
         mut receive: impl FnMut(Reply),
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), RequestError> {
         // If this future fails or is dropped, a late reply must not answer the next request.
         if std::mem::replace(&mut self.broken, true) {
-            return Err(Trouble::Unsent(ErrorKind::NotConnected));
+            return Err(RequestError::Unsent(ErrorKind::NotConnected));
         }
         for request in requests {
             self.stream.queue(request.as_ref());
         }
         let (deadline, queued) = (Instant::now() + self.timeout, self.stream.unsent_bytes());
         for _ in requests {
-            let reply = self.reply_before(deadline).await.ok_or(Trouble::Timeout)?;
+            let reply = self.reply_before(deadline).await.ok_or(RequestError::Timeout)?;
             receive(reply.map_err(|error| match error.kind() {
-                ErrorKind::InvalidData => Trouble::Garbled(error.to_string()),
-                kind if self.stream.unsent_bytes() == queued => Trouble::Unsent(kind),
-                kind => Trouble::Lost(kind),
+                ErrorKind::InvalidData => RequestError::Garbled(error.to_string()),
+                kind if self.stream.unsent_bytes() == queued => RequestError::Unsent(kind),
+                kind => RequestError::Lost(kind),
             })?);
         }
         // A server may refuse a request before it has all of it.

@@ -2,8 +2,8 @@
 
 use checker::{Event, Function, Value};
 
+use crate::request_error::is_read;
 use crate::transactions;
-use crate::trouble::is_read;
 
 /// An operation that a client is about to invoke.
 #[derive(Clone, Debug, PartialEq)]

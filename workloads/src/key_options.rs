@@ -22,7 +22,7 @@ macro_rules! key_options {
             $($(#[doc = $doc])+ #[schemars(range(min = $min, max = $max))] pub $field: $type,)*
             $($($(#[$($attribute)*])+ pub $plain: $plain_type,)*)?
             /// The properties to check. Replaces the default list.
-            pub checkers: Vec<crate::Promise>,
+            pub checkers: Vec<crate::KeyProperty>,
         }
 
         impl Default for $options {
@@ -31,7 +31,7 @@ macro_rules! key_options {
                     keyspace: $name.into(),
                     $($field: $value,)*
                     $($($plain: <$plain_type>::default(),)*)?
-                    checkers: vec![$(crate::Promise::$default),*],
+                    checkers: vec![$(crate::KeyProperty::$default),*],
                 }
             }
         }

@@ -23,7 +23,7 @@
 //! | [`custom`] | operations that a suite declares, for a subprocess client |
 //! | [`test_template`] | programs of the user that judge the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
-//! | [`trouble`] | the table of definite errors, which decides between `fail` and `info` |
+//! | [`request_error`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
 //! | [`connection`] | a connection with one request at a time, unusable after a missing reply |
 
@@ -61,13 +61,13 @@ pub mod promise;
 pub mod register;
 pub mod registry;
 mod reply_parts;
+pub mod request_error;
 mod resp_client;
 mod resp_stream;
 pub mod set;
 pub mod spec;
 pub mod test_template;
 pub mod transactions;
-pub mod trouble;
 mod variation;
 mod with_command;
 pub mod workload;
@@ -77,19 +77,20 @@ pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
 pub use foreign::command::BrokenClient;
-pub use foreign::{Login, LoginDriver, Speaks, Standing};
+pub use foreign::{Leadership, Login, LoginDriver, Protocol};
 pub use generator::{Generator, Invocation};
 pub use http_recovery::{HttpOptions, RecoveryTracker};
 pub use mv_register::MvRegisterOptions;
 pub use operation_kind::OperationKind;
 pub use options::OptionsError;
 pub use pipeline::PipelineOptions;
-pub use promise::{Datatype, Promise};
+pub use promise::{Datatype, KeyProperty};
 pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
 pub use registry::WorkloadOptions;
 #[doc(hidden)]
 pub use reply_parts::{ReplyPart, SplitReply};
+pub use request_error::{RequestError, classify};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
@@ -97,8 +98,7 @@ pub use store::Level;
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
-    TransactionPromise, WriteSkewOptions,
+    TransactionProperty, WriteSkewOptions,
 };
-pub use trouble::{Trouble, classify};
 pub use variation::Variation;
 pub use workload::Workload;

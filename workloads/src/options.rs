@@ -1,6 +1,6 @@
 //! Validates the options of workloads, with an error message for each rule.
 
-use checker::Promise as Property;
+use checker::Property;
 
 /// An invalid option: `read-ratio: expected a number from 0 to 1, found 2`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

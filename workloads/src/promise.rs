@@ -1,11 +1,11 @@
 //! The properties that a workload can be checked against.
 //!
-//! They are a view of the table behind [`checker::Promise`], which `schism check -p` takes.
+//! They are a view of the table behind [`checker::Property`], which `schism check -p` takes.
 
 use std::time::Duration;
 
 use checker::model::ModelName;
-use checker::{Activity, Budget, Checker, Conflicts, Liveness, Promise as Property, Terms};
+use checker::{Activity, Budget, Checker, Conflicts, Liveness, Property, Terms};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeSeed as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -16,22 +16,22 @@ use crate::name_parser::{NameParser, unknown_name};
 /// messages again well within a second of healing.
 const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 
-/// Defines [`Promise`] from the first group of the table.
+/// Defines [`KeyProperty`] from the first group of the table.
 macro_rules! key_properties {
     ([$($(#[$_attribute:meta])* $name:ident: $_definition:expr, $_checker:expr;)*] $_others:tt) => {
         /// A property that applies to workloads on single keys.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
         #[serde(into = "Property")]
-        pub enum Promise {
-            $(#[doc = concat!("See [`checker::Promise::", stringify!($name), "`].")] $name,)*
+        pub enum KeyProperty {
+            $(#[doc = concat!("See [`checker::Property::", stringify!($name), "`].")] $name,)*
         }
 
-        const ALL: &[Promise] = &[$(Promise::$name),*];
+        const ALL: &[KeyProperty] = &[$(KeyProperty::$name),*];
 
-        impl From<Promise> for Property {
-            fn from(promise: Promise) -> Property {
+        impl From<KeyProperty> for Property {
+            fn from(promise: KeyProperty) -> Property {
                 match promise {
-                    $(Promise::$name => Property::$name,)*
+                    $(KeyProperty::$name => Property::$name,)*
                 }
             }
         }
@@ -40,13 +40,13 @@ macro_rules! key_properties {
 
 checker::property_table!(key_properties);
 
-impl<'de> Deserialize<'de> for Promise {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Promise, D::Error> {
+impl<'de> Deserialize<'de> for KeyProperty {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<KeyProperty, D::Error> {
         NameParser(&mut |name| parse(name, ALL)).deserialize(deserializer)
     }
 }
 
-impl JsonSchema for Promise {
+impl JsonSchema for KeyProperty {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "KeyProperty".into()
     }
@@ -57,7 +57,7 @@ impl JsonSchema for Promise {
 }
 
 /// Returns the properties that apply to `datatype`.
-pub(crate) fn of_datatype(datatype: &str) -> Vec<Promise> {
+pub(crate) fn of_datatype(datatype: &str) -> Vec<KeyProperty> {
     ALL.iter().copied().filter(|&property| Property::from(property).applies_to(datatype)).collect()
 }
 
@@ -158,7 +158,7 @@ impl Datatype {
 /// `budget` limits the search of each key. The first checker is `Activity`, which checks that there
 /// were operations to judge.
 pub(crate) fn panel(
-    promises: &[Promise],
+    promises: &[KeyProperty],
     datatype: Datatype,
     keyspace: &str,
     replicas: usize,
@@ -172,13 +172,13 @@ pub(crate) fn panel(
     std::iter::once(activity).chain(checkers).collect()
 }
 
-impl Promise {
+impl KeyProperty {
     /// The promises that apply to every workload. All of them are about answers within a time.
-    pub const OF_ANY: [Promise; 4] = [
-        Promise::MajorityAvailability,
-        Promise::TotalAvailability,
-        Promise::Liveness,
-        Promise::Uninterrupted,
+    pub const OF_ANY: [KeyProperty; 4] = [
+        KeyProperty::MajorityAvailability,
+        KeyProperty::TotalAvailability,
+        KeyProperty::Liveness,
+        KeyProperty::Uninterrupted,
     ];
 
     /// Whether it promises answers within a time. That holds only under the faults and the load of

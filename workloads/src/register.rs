@@ -24,7 +24,7 @@ use crate::generator::{Generator, Invocation};
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
-use crate::promise::{Datatype, Promise, panel};
+use crate::promise::{Datatype, KeyProperty, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::workload::{Workload, replica_reads};
@@ -119,10 +119,12 @@ impl RegisterOptions {
         !self.write_once && (self.delete_ratio > 0.0 || self.lives > 1)
     }
 
-    fn can_violate(&self, property: Promise) -> bool {
-        let needs_all_keys =
-            matches!(property, Promise::LostWrites | Promise::Resurrection | Promise::Convergence);
-        (property != Promise::Resurrection || self.has_deletes())
+    fn can_violate(&self, property: KeyProperty) -> bool {
+        let needs_all_keys = matches!(
+            property,
+            KeyProperty::LostWrites | KeyProperty::Resurrection | KeyProperty::Convergence
+        );
+        (property != KeyProperty::Resurrection || self.has_deletes())
             && (!needs_all_keys || self.final_keys.is_none())
     }
 }

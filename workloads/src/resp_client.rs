@@ -1,6 +1,6 @@
 //! Clients of the bundled store, which carry out operations as RESP requests on one connection.
 //!
-//! Each datatype has a [`Protocol`], which defines the requests of an operation and how to read the
+//! Each datatype has a [`RespMapping`], which defines the requests of an operation and how to read the
 //! replies. Errors are handled alike for all workloads, by [`classify`].
 
 use std::net::SocketAddr;
@@ -13,13 +13,13 @@ use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements;
 use crate::generator::Invocation;
-use crate::trouble::{Trouble, classify};
+use crate::request_error::{RequestError, classify};
 
 /// A reply, and for a replica read its version.
 pub(crate) type Answer = (Value, Option<String>);
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
-pub(crate) trait Protocol: Clone + Send + Sync + 'static {
+pub(crate) trait RespMapping: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`Step`] failed, because only some steps can
     /// have had an effect.
     fn speak<'a>(
@@ -33,13 +33,13 @@ pub(crate) trait Protocol: Clone + Send + Sync + 'static {
 #[derive(Debug)]
 pub(crate) enum Step {
     /// A read that precedes the write. If it fails, the operation had no effect.
-    Reading(Trouble),
+    Reading(RequestError),
     /// The request that has the operation's effect.
-    Acting(Trouble),
+    Acting(RequestError),
 }
 
-impl From<Trouble> for Step {
-    fn from(trouble: Trouble) -> Step {
+impl From<RequestError> for Step {
+    fn from(trouble: RequestError) -> Step {
         Step::Acting(trouble)
     }
 }
@@ -52,7 +52,7 @@ struct RespClient<P> {
     protocol: P,
 }
 
-impl<P: Protocol> Connector for RespConnector<P> {
+impl<P: RespMapping> Connector for RespConnector<P> {
     fn connect(
         &self,
         address: SocketAddr,
@@ -66,7 +66,7 @@ impl<P: Protocol> Connector for RespConnector<P> {
     }
 }
 
-impl<P: Protocol> Client for RespClient<P> {
+impl<P: RespMapping> Client for RespClient<P> {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
             let (f, trouble) = match self.protocol.speak(&mut self.connection, invocation).await {
@@ -88,19 +88,19 @@ impl<P: Protocol> Client for RespClient<P> {
 
 /// Returns the error for a function that the workload does not have, which only a bug can cause.
 pub(crate) fn unknown(f: &Function) -> Step {
-    Step::Reading(Trouble::Refused(format!("ERR this workload has no operation {f:?}")))
+    Step::Reading(RequestError::Refused(format!("ERR this workload has no operation {f:?}")))
 }
 
 /// Returns the error for a reply that is impossible for its request.
-pub(crate) fn garbled(reply: &Reply) -> Trouble {
-    Trouble::Garbled(format!("{reply:?}"))
+pub(crate) fn garbled(reply: &Reply) -> RequestError {
+    RequestError::Garbled(format!("{reply:?}"))
 }
 
 /// Reads one node's own copy of a key: its values, and their version.
 pub(crate) async fn read_replica(
     connection: &mut Connection,
     key: &str,
-) -> Result<(Vec<Vec<u8>>, String), Trouble> {
+) -> Result<(Vec<Vec<u8>>, String), RequestError> {
     let reply = connection.request(&["KV.REPLICA", key]).await?;
     let (version, values) = versioned(&reply).ok_or_else(|| garbled(&reply))?;
     Ok((values, String::from_utf8_lossy(&version).into_owned()))

@@ -233,7 +233,7 @@ impl JsonSchema for WorkloadSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{MvRegisterOptions, Promise, RegisterOptions, SetOptions};
+    use crate::{KeyProperty, MvRegisterOptions, RegisterOptions, SetOptions};
 
     #[derive(Debug, Deserialize)]
     struct Suite {
@@ -279,7 +279,7 @@ mod tests {
         let yaml = "workloads:\n  - register: { checkers: [stale-reads, linearizable] }\n";
         let specs = parse(yaml).unwrap();
         let WorkloadSpec::Register(options) = &specs[0] else { panic!("{specs:?}") };
-        assert_eq!(options.checkers, [Promise::StaleReads, Promise::Linearizability]);
+        assert_eq!(options.checkers, [KeyProperty::StaleReads, KeyProperty::Linearizability]);
     }
 
     #[test]

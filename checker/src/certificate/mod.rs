@@ -54,7 +54,7 @@ use crate::event::Value;
 use crate::finding::{Finding, Verdict};
 use crate::history::History;
 use crate::operation::Operation;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 /// The claims of a checker about a history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -62,7 +62,7 @@ use crate::properties::Promise;
 pub struct Certificate {
     /// The promise that the claims are about.
     #[serde(default)]
-    pub promise: Promise,
+    pub promise: Property,
     /// The number of operations in the history. Detects a certificate of another history.
     pub operations: usize,
     /// One claim for each key; or a single one without a key, if the promise is about all keys
@@ -94,7 +94,7 @@ impl Certificate {
     /// Builds a certificate from `finding`, which is about all keys of `history` together. A valid
     /// one contains the lines of `order`. The caller adds what `finding` assumes.
     pub(crate) fn unverified(
-        promise: Promise,
+        promise: Property,
         history: &History,
         finding: Finding,
         order: impl FnOnce() -> Vec<usize>,

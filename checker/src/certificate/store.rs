@@ -20,7 +20,7 @@ use super::exhaust::FEW_MOST;
 use super::object::{Duty, Kind, pair};
 use crate::event::{Function, Value};
 use crate::operation::Operation;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 /// All registers of a history, with the writes that may have left each value in each key.
 pub(super) struct Store<'h> {
@@ -54,7 +54,7 @@ impl<'h> Store<'h> {
     }
 
     /// Returns `Ok` if `order` has every operation after its causes and satisfies `promise`.
-    pub(super) fn keeps(&self, promise: Promise, order: &[&'h Operation]) -> Result<(), String> {
+    pub(super) fn keeps(&self, promise: Property, order: &[&'h Operation]) -> Result<(), String> {
         self.is_known(|_| true)?;
         let mut taken = BTreeSet::new();
         let mut latest = BTreeMap::new();
@@ -88,7 +88,7 @@ impl<'h> Store<'h> {
 
     /// Returns `Ok` if `few` alone already break `promise`. Their pasts in the whole history
     /// contain at least these operations, so the whole breaks it too.
-    pub(super) fn breaks(&self, promise: Promise, few: &[&'h Operation]) -> Result<(), String> {
+    pub(super) fn breaks(&self, promise: Property, few: &[&'h Operation]) -> Result<(), String> {
         if few.len() > FEW_MOST {
             return Err(format!(
                 "the counterexample of {} operations is too large to verify",
@@ -171,10 +171,10 @@ impl<'h> Store<'h> {
     }
 
     /// Adds `steps` one by one to the pasts, up to the first that breaks `promise`.
-    fn walk(&self, promise: Promise, steps: &[&'h Operation]) -> Result<(), String> {
+    fn walk(&self, promise: Property, steps: &[&'h Operation]) -> Result<(), String> {
         let mut pasts = Pasts::default();
         // Pairs of writes of one key: the older and the newer.
-        let (ranks, mut newer) = (promise == Promise::Sessions, BTreeSet::new());
+        let (ranks, mut newer) = (promise == Property::Sessions, BTreeSet::new());
         for step in steps {
             let (line, key) = (step.line(), key(step));
             let mut past = pasts.before(step.process);

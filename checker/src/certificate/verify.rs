@@ -13,7 +13,7 @@ use crate::histories::prose::of_key;
 use crate::history::History;
 use crate::ledger::Datum;
 use crate::operation::Operation;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 /// Why a certificate is rejected. Line numbers start at one.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,8 +36,8 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
         return Err(refuted("", format!("line {line} reads a list as a set, which has no order")));
     }
     let time = match certificate.promise {
-        Promise::Linearizability => Time::Real,
-        Promise::Sequential => Time::Session,
+        Property::Linearizability => Time::Real,
+        Property::Sequential => Time::Session,
         _ => return of_all(history, certificate).map_err(|why| refuted("all keys", why)),
     };
     let mut keys = BTreeMap::<Option<&str>, Vec<&Operation>>::new();
@@ -104,37 +104,37 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
         return Err(format!("a certificate of {promise} has one entry for all keys together"));
     };
     let every: Vec<&Operation> = all.iter().collect();
-    let may_overdraw = promise == Promise::ConstantSum;
+    let may_overdraw = promise == Property::ConstantSum;
     let uncertified = || Err(format!("the property {promise} has no certificates"));
     match claim {
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
         Claim::Valid { order } => match promise {
-            Promise::Causal | Promise::Sessions => {
+            Property::Causal | Property::Sessions => {
                 Store::of(all, initial).keeps(promise, &named(&every, order)?)
             }
-            Promise::Isolation(level) => transactions::keep(history, initial, level, order),
-            Promise::Bank | Promise::ConstantSum => {
+            Property::Isolation(level) => transactions::keep(history, initial, level, order),
+            Property::Bank | Property::ConstantSum => {
                 balances::agree(&every, &certificate.bank, may_overdraw)
             }
-            Promise::Set => elements::keep(all),
-            Promise::Liveness => progress::is_made(history),
+            Property::Set => elements::keep(all),
+            Property::Liveness => progress::is_made(history),
             _ => uncertified(),
         }
         .map(|()| Verdict::Valid),
         Claim::Invalid { witness, .. } => {
             let few = named(&every, witness)?;
             match promise {
-                Promise::Causal | Promise::Sessions => {
+                Property::Causal | Property::Sessions => {
                     Store::of(all, initial).breaks(promise, &few)
                 }
-                Promise::Isolation(level) => {
+                Property::Isolation(level) => {
                     transactions::are_broken(history, initial, model.is_none(), level, witness)
                 }
-                Promise::Bank | Promise::ConstantSum => {
+                Property::Bank | Property::ConstantSum => {
                     balances::are_broken(&every, &few, &certificate.bank, may_overdraw)
                 }
-                Promise::Set => elements::are_broken(all, &few),
-                Promise::Liveness => progress::is_missing(history, &few),
+                Property::Set => elements::are_broken(all, &few),
+                Property::Liveness => progress::is_missing(history, &few),
                 _ => uncertified(),
             }
             .map(|()| Verdict::Invalid)

@@ -41,7 +41,7 @@ impl Definition {
         Definition { alias: alias.into(), ..self }
     }
 
-    /// Limits the property to some datatypes; see [`super::Promise::applies_to`].
+    /// Limits the property to some datatypes; see [`super::Property::applies_to`].
     pub(super) fn on(self, datatypes: &'static [&'static str]) -> Definition {
         Definition { datatypes: Some(datatypes), ..self }
     }

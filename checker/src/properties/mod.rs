@@ -32,36 +32,36 @@ pub(crate) const PROGRESS_WITHIN: Duration = Duration::from_secs(5);
 /// The longest outage that `uninterrupted` allows. Nodes of a busy machine can be late by a second.
 const OUTAGE_MAX: Duration = Duration::from_secs(2);
 
-/// Defines [`Promise`] from the table.
+/// Defines [`Property`] from the table.
 macro_rules! define_properties {
     ($([$($(#[$attribute:meta])* $variant:ident: $definition:expr, |$cx:ident| $checker:expr;)*])*) => {
         /// A property that a history can be checked against.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(into = "&str", try_from = "String")]
-        pub enum Promise {
+        pub enum Property {
             $($($(#[$attribute])* $variant,)*)*
             /// Transactions satisfy this isolation level.
             Isolation(Level),
         }
 
-        impl Promise {
+        impl Property {
             /// Returns every property.
-            pub fn all() -> impl Iterator<Item = Promise> {
-                [$($(Promise::$variant,)*)*].into_iter().chain(Level::all().map(Promise::Isolation))
+            pub fn all() -> impl Iterator<Item = Property> {
+                [$($(Property::$variant,)*)*].into_iter().chain(Level::all().map(Property::Isolation))
             }
 
             pub(crate) fn definition(self) -> Definition {
                 match self {
-                    $($(Promise::$variant => $definition,)*)*
-                    Promise::Isolation(level) => define_level(level),
+                    $($(Property::$variant => $definition,)*)*
+                    Property::Isolation(level) => define_level(level),
                 }
             }
         }
 
-        fn build_checker(property: Promise, context: Context<'_>) -> Box<dyn Checker> {
+        fn build_checker(property: Property, context: Context<'_>) -> Box<dyn Checker> {
             match (property, context) {
-                $($((Promise::$variant, $cx) => $checker,)*)*
-                (Promise::Isolation(level), cx) => Box::new(cx.terms.transactions(cx.keyspace, level)),
+                $($((Property::$variant, $cx) => $checker,)*)*
+                (Property::Isolation(level), cx) => Box::new(cx.terms.transactions(cx.keyspace, level)),
             }
         }
     };
@@ -75,7 +75,7 @@ fn define_level(level: Level) -> Definition {
     named(level.name()).alias(alias).certified().on(&["transactions"])
 }
 
-impl Promise {
+impl Property {
     /// Returns the property's name in suites and on the command line.
     pub fn name(self) -> &'static str {
         self.definition().name
@@ -103,7 +103,7 @@ impl Promise {
     pub(crate) fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
         match self {
             // Only a run must have replica reads.
-            Promise::Resurrection => {
+            Property::Resurrection => {
                 Box::new(Resurrection::new(Keyspace::all()).with_conflicts(terms.conflicts))
             }
             _ => self.checker_of(Keyspace::all(), 0, terms),
@@ -124,10 +124,10 @@ impl Promise {
 
     /// Returns what the property means for `history`: of transactions, `causal` is an isolation level.
     #[must_use]
-    pub fn applied_to(self, history: &History) -> Promise {
+    pub fn applied_to(self, history: &History) -> Property {
         let is_level =
-            self == Promise::Causal && history.ledger().functions().contains(&Function::Txn);
-        if is_level { Promise::Isolation(Level::CAUSAL) } else { self }
+            self == Property::Causal && history.ledger().functions().contains(&Function::Txn);
+        if is_level { Property::Isolation(Level::CAUSAL) } else { self }
     }
 
     /// Whether the property is about answers within a time, and not about their content.
@@ -149,35 +149,35 @@ impl Promise {
 /// No property has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown property {0:?}")]
-pub struct NoSuchPromise(String);
+pub struct NoSuchProperty(String);
 
-impl Display for Promise {
+impl Display for Property {
     fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl From<Promise> for &'static str {
-    fn from(promise: Promise) -> &'static str {
+impl From<Property> for &'static str {
+    fn from(promise: Property) -> &'static str {
         promise.name()
     }
 }
 
-impl TryFrom<String> for Promise {
-    type Error = NoSuchPromise;
+impl TryFrom<String> for Property {
+    type Error = NoSuchProperty;
 
-    fn try_from(name: String) -> Result<Promise, NoSuchPromise> {
+    fn try_from(name: String) -> Result<Property, NoSuchProperty> {
         name.parse()
     }
 }
 
-impl FromStr for Promise {
-    type Err = NoSuchPromise;
+impl FromStr for Property {
+    type Err = NoSuchProperty;
 
-    fn from_str(name: &str) -> Result<Promise, NoSuchPromise> {
+    fn from_str(name: &str) -> Result<Property, NoSuchProperty> {
         let found =
-            Promise::all().find(|promise| promise.name() == name || promise.alias() == Some(name));
-        let found = found.or_else(|| name.parse().ok().map(Promise::Isolation));
-        found.ok_or_else(|| NoSuchPromise(name.to_owned()))
+            Property::all().find(|promise| promise.name() == name || promise.alias() == Some(name));
+        let found = found.or_else(|| name.parse().ok().map(Property::Isolation));
+        found.ok_or_else(|| NoSuchProperty(name.to_owned()))
     }
 }

@@ -1,11 +1,11 @@
-//! The table of properties. [`Promise`](super::Promise) and `workloads::Promise` are generated from it.
+//! The table of properties. [`Property`](super::Property) and `workloads::Property` are generated from it.
 //!
 //! A row has a variant, its [`Definition`](super::definition::Definition), and a closure that builds
 //! its checker from a [`Context`](super::definition::Context). Isolation levels share one definition,
 //! and take their names from [`Level`](crate::Level).
 
 /// Passes the table to the macro `$view`. The first group has the properties of workloads on single
-/// keys. Append to it, because its order is that of `workloads::Promise`, which implements `Ord`.
+/// keys. Append to it, because its order is that of `workloads::Property`, which implements `Ord`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! property_table {

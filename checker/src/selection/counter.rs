@@ -7,7 +7,7 @@ use crate::checkers::objects::{PerKey, counter};
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::properties::Promise;
+use crate::properties::Property;
 use crate::verdict::reason::Reason;
 
 /// Checks linearizability if that is cheap, and else `counter`.
@@ -29,7 +29,7 @@ impl Checker for InferredCounter {
         let check = |name, check_key| {
             PerKey { name, keyspace: self.keyspace.clone(), check_key }.check(history)
         };
-        let mut sums = check(Promise::Counter.name(), counter::check);
+        let mut sums = check(Property::Counter.name(), counter::check);
         if sums.verdict == Verdict::Valid {
             let order = check(self.name(), |report, entries| {
                 counter::check_monotonic(report, entries)

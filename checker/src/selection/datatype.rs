@@ -19,7 +19,7 @@ use crate::keyspace::Keyspace;
 use crate::level::{ClientOrder, Level};
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
 use crate::pipeline;
-use crate::properties::Promise;
+use crate::properties::Property;
 use crate::properties::terms::Terms;
 
 /// The configurations for each operation that a search may visit before `counter` decides instead.
@@ -34,14 +34,16 @@ const COSTLY_OPERATIONS_MAX: usize = 2_000;
 type Checkers = Vec<Box<dyn Checker>>;
 
 /// Returns the property for operations that use several keys at once, or `None` for any others.
-pub(super) fn of_several_keys(taken: Taken, hints: &ModelHints<'_>) -> Option<Promise> {
+pub(super) fn of_several_keys(taken: Taken, hints: &ModelHints<'_>) -> Option<Property> {
     match taken {
         Taken::Foreign(Foreign::Transactions | Foreign::GroupReads) => {
             let order =
                 if hints.has_real_time() { ClientOrder::RealTime } else { ClientOrder::Process };
-            Some(Promise::Isolation(Level { order, ..Level::STRICT_SERIALIZABLE }))
+            Some(Property::Isolation(Level { order, ..Level::STRICT_SERIALIZABLE }))
         }
-        Taken::Foreign(Foreign::Balances) if hints.asks(&Function::Transfer) => Some(Promise::Bank),
+        Taken::Foreign(Foreign::Balances) if hints.asks(&Function::Transfer) => {
+            Some(Property::Bank)
+        }
         _ => None,
     }
 }
@@ -89,15 +91,15 @@ impl Selector<'_> {
             checkers.push(terms.excusing(Box::new(Convergence::new(self.keyspace.clone()))));
         }
         if self.history.faults().iter().any(|fault| fault.begin.is_some()) {
-            checkers.push(self.required(Promise::Service));
+            checkers.push(self.required(Property::Service));
         }
         checkers
     }
 
-    fn for_object(&self, property: Promise) -> Box<dyn Checker> {
+    fn for_object(&self, property: Property) -> Box<dyn Checker> {
         let required = self.required(property);
         match property {
-            Promise::Leases => survey(required, vec![self.optional(Promise::MutualExclusion)]),
+            Property::Leases => survey(required, vec![self.optional(Property::MutualExclusion)]),
             _ => required,
         }
     }
@@ -110,13 +112,13 @@ impl Selector<'_> {
         let is_siblings = model == Taken::Siblings;
         let mut checkers = if is_siblings { Vec::new() } else { vec![self.for_consistency(model)] };
         if asks(Function::Acquire) && has_fencing_tokens(self.history.ledger(), self.keyspace) {
-            checkers.push(self.required(Promise::Fencing));
+            checkers.push(self.required(Property::Fencing));
         }
         if is_siblings || asks(Function::ReadReplica) {
             checkers.push(self.lost_writes());
         }
         if is_siblings && !asks(Function::Cas) {
-            checkers.push(self.required(Promise::FalseSiblings));
+            checkers.push(self.required(Property::FalseSiblings));
         }
         // `Resurrection` knows no compare-and-set of registers, and linearizability implies it anyway.
         let is_register = model == Taken::For(ModelName::Register);
@@ -128,7 +130,7 @@ impl Selector<'_> {
 
     fn for_consistency(&self, model: Taken) -> Box<dyn Checker> {
         match (of_several_keys(model, &self.hints), model) {
-            (Some(Promise::Bank), _) => {
+            (Some(Property::Bank), _) => {
                 let bank = self.terms.bank(self.keyspace.clone());
                 self.terms.excusing(Box::new(bank.where_overdrafts_are(Overdrafts::Unknown)))
             }
@@ -136,22 +138,22 @@ impl Selector<'_> {
             (_, Taken::For(ModelName::Counter)) if self.terms.model.is_none() => self.for_counter(),
             (_, Taken::Queue | Taken::DrainedQueue) => self.for_queue(model),
             (_, Taken::For(ModelName::Register)) if self.terms.model.is_none() => {
-                let weaker = [Promise::Sequential, Promise::Causal, Promise::Sessions];
+                let weaker = [Property::Sequential, Property::Causal, Property::Sessions];
                 let weaker = weaker.map(|property| self.costly(property).weaker());
-                survey(self.required(Promise::Linearizability), weaker.into())
+                survey(self.required(Property::Linearizability), weaker.into())
             }
-            _ => self.required(Promise::Linearizability),
+            _ => self.required(Property::Linearizability),
         }
     }
 
     fn for_counter(&self) -> Box<dyn Checker> {
-        let sums = self.optional(Promise::Counter);
+        let sums = self.optional(Property::Counter);
         if self.hints.has_final_reads() {
             let stronger =
-                vec![sums.stronger(), self.optional(Promise::Linearizability).stronger()];
-            return survey(self.required(Promise::Eventual), stronger);
+                vec![sums.stronger(), self.optional(Property::Linearizability).stronger()];
+            return survey(self.required(Property::Eventual), stronger);
         }
-        let search = self.build(Promise::Linearizability, &self.bounded(COUNTER_EFFORT));
+        let search = self.build(Property::Linearizability, &self.bounded(COUNTER_EFFORT));
         survey(Box::new(InferredCounter { keyspace: self.keyspace.clone(), search }), vec![sums])
     }
 
@@ -159,21 +161,21 @@ impl Selector<'_> {
         let has_final_reads = self.hints.has_final_reads() || Report::new(self.history).is_run();
         let is_drained = model == Taken::DrainedQueue || has_final_reads;
         let required = if has_final_reads {
-            self.required(Promise::AtLeastOnce)
+            self.required(Property::AtLeastOnce)
         } else {
             Box::new(InferredQueue {
                 keyspace: self.keyspace.clone(),
-                at_least_once: is_drained.then(|| self.required(Promise::AtLeastOnce)),
-                search: self.required(Promise::Linearizability),
+                at_least_once: is_drained.then(|| self.required(Property::AtLeastOnce)),
+                search: self.required(Property::Linearizability),
             })
         };
         let other = if is_drained {
-            self.costly(Promise::Linearizability).stronger()
+            self.costly(Property::Linearizability).stronger()
         } else {
-            self.optional(Promise::AtLeastOnce)
+            self.optional(Property::AtLeastOnce)
         };
         let optional =
-            vec![self.optional(Promise::AtMostOnce), self.optional(Promise::Fifo), other];
+            vec![self.optional(Property::AtMostOnce), self.optional(Property::Fifo), other];
         survey(required, optional)
     }
 
@@ -181,14 +183,14 @@ impl Selector<'_> {
         let mut optional = Vec::new();
         if self.hints.has_final_reads() {
             optional.push(
-                self.optional(Promise::Eventual)
+                self.optional(Property::Eventual)
                     .forbidding(const { &[AnomalyKind::LostElement.id()] }),
             );
         }
         let required = if self.hints.asks(&Function::ReadReplica) {
             // The replicas show whether an element that the last clients missed is really lost.
             optional.push(
-                self.optional(Promise::Set)
+                self.optional(Property::Set)
                     .stronger()
                     .forbidding(const { &[AnomalyKind::DuplicatedElement.id()] }),
             );
@@ -196,7 +198,7 @@ impl Selector<'_> {
         } else {
             self.terms.excusing(Box::new(SetFull::new(self.keyspace.clone()).of_inserts()))
         };
-        optional.push(self.costly(Promise::Linearizability).stronger());
+        optional.push(self.costly(Property::Linearizability).stronger());
         survey(required, optional)
     }
 
@@ -204,16 +206,16 @@ impl Selector<'_> {
         self.terms.excusing(Box::new(LostWrites::new(self.keyspace.clone())))
     }
 
-    fn required(&self, property: Promise) -> Box<dyn Checker> {
+    fn required(&self, property: Property) -> Box<dyn Checker> {
         self.build(property, self.terms)
     }
 
-    fn optional(&self, property: Promise) -> Optional {
+    fn optional(&self, property: Property) -> Optional {
         let checker = Some(self.build(property, &self.bounded(OPTIONAL_EFFORT)));
         Optional { property, checker, strength: Strength::Independent, forbidden: &[] }
     }
 
-    fn costly(&self, property: Promise) -> Optional {
+    fn costly(&self, property: Property) -> Optional {
         let mut optional = self.optional(property);
         optional.checker.take_if(|_| self.operations > COSTLY_OPERATIONS_MAX);
         optional
@@ -227,7 +229,7 @@ impl Selector<'_> {
         terms
     }
 
-    fn build(&self, property: Promise, terms: &Terms) -> Box<dyn Checker> {
+    fn build(&self, property: Property, terms: &Terms) -> Box<dyn Checker> {
         terms.excusing(property.checker_of(self.keyspace.clone(), 0, terms))
     }
 }

@@ -24,7 +24,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::model::ModelHints;
 use crate::notes;
-use crate::properties::Promise;
+use crate::properties::Property;
 use crate::properties::terms::Terms;
 
 /// Runs each of `checkers` on `history` and returns their findings in the same order.
@@ -48,10 +48,10 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
     }
-    checkers.extend(implied_checker(history, Promise::Linearizability, terms));
+    checkers.extend(implied_checker(history, Property::Linearizability, terms));
     if let Some(revisions) = history.revisions() {
         // etcd's model implies this property, which is unknown without an acknowledged delete.
-        checkers.retain(|checker| checker.name() != Promise::Resurrection.name());
+        checkers.retain(|checker| checker.name() != Property::Resurrection.name());
         let properties = infer_properties(revisions.ledger(), &Keyspace::all());
         checkers.extend(properties.iter().map(|property| property.checker(terms)));
     }
@@ -75,7 +75,7 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
     ];
     checkers
         .extend(by_note.into_iter().filter_map(|(applies, checker)| applies.then_some(checker)));
-    let checks_tokens = checkers.iter().any(|checker| checker.name() == Promise::Fencing.name());
+    let checks_tokens = checkers.iter().any(|checker| checker.name() == Property::Fencing.name());
     let results = UncheckedResults { checks_tokens };
     if !results.find(history.ledger()).is_empty() {
         checkers.push(Box::new(results));
@@ -87,21 +87,21 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
 /// an etcd report includes guards, lists and revisions, which its registers do not show.
 pub fn implied_checker(
     history: &History,
-    property: Promise,
+    property: Property,
     terms: &Terms,
 ) -> Option<Box<dyn Checker>> {
-    history.etcd_report().filter(|_| property == Promise::Linearizability)?;
+    history.etcd_report().filter(|_| property == Property::Linearizability)?;
     Some(Box::new(EtcdModel(terms.budget.clone())))
 }
 
 /// Returns a finding about the results of updates that none of `properties` reads, if there are any.
 /// It is unknown, unless they are fencing tokens, whose property the caller chose to leave out.
-pub fn unchecked_results(history: &History, properties: &[Promise]) -> Option<Finding> {
+pub fn unchecked_results(history: &History, properties: &[Property]) -> Option<Finding> {
     if properties.iter().all(|it| it.is_measurement() || it.is_deadline()) {
         return None;
     }
     let check = |checks_tokens| UncheckedResults { checks_tokens }.check(history);
-    let finding = check(properties.contains(&Promise::Fencing));
+    let finding = check(properties.contains(&Property::Fencing));
     (finding.verdict != Verdict::Valid).then(|| Finding { verdict: check(true).verdict, ..finding })
 }
 
@@ -118,8 +118,8 @@ fn keyspaces(history: &History) -> Vec<Keyspace> {
 
 /// Returns an unknown finding of [`Activity`] for each keyspace in which `promises` would hold only
 /// because all reads or all updates failed.
-pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
-    let is_about_failures = |it: &Promise| *it == Promise::Service || it.is_deadline();
+pub fn inactivity(history: &History, promises: &[Property]) -> Vec<Finding> {
+    let is_about_failures = |it: &Property| *it == Property::Service || it.is_deadline();
     let has_clients = history.ledger().functions().iter().any(|f| *f != Function::ReadReplica);
     if promises.iter().all(is_about_failures) || !has_clients {
         return Vec::new();
@@ -129,7 +129,7 @@ pub fn inactivity(history: &History, promises: &[Promise]) -> Vec<Finding> {
 }
 
 /// Returns the promise that a certificate of `history` is about if the user names none.
-pub fn usual_promise(history: &History) -> Promise {
+pub fn usual_property(history: &History) -> Property {
     let ledger = history.ledger();
     let signs = ModelHints::of(ledger, 0..ledger.entries().len() as u32);
     let of_objects = infer_properties(ledger, &Keyspace::all()).first().copied();

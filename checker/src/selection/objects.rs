@@ -7,14 +7,14 @@ use crate::event::Function;
 use crate::histories::results::returns_number;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::properties::Promise;
+use crate::properties::Property;
 
 /// Recognizes one datatype.
 struct Rule {
     /// The operations that `infer` can recognize. Histories without them are not scanned.
     inferred_from: &'static [&'static str],
     /// Returns the properties that an operation suggests. The longest result in a keyspace is used.
-    infer: fn(&Ledger, &Entry) -> &'static [Promise],
+    infer: fn(&Ledger, &Entry) -> &'static [Property],
 }
 
 /// The first rule that recognizes an operation of a keyspace applies.
@@ -22,26 +22,28 @@ const RULES: &[Rule] = &[
     Rule {
         inferred_from: &["send", "poll", "txn"],
         infer: |ledger, entry| {
-            if log::is_log_operation(ledger, entry) { &[Promise::Log] } else { &[] }
+            if log::is_log_operation(ledger, entry) { &[Property::Log] } else { &[] }
         },
     },
     Rule {
         inferred_from: &["watch"],
-        infer: |ledger, entry| if watch::is_watch(ledger, entry) { &[Promise::Watch] } else { &[] },
+        infer: |ledger, entry| {
+            if watch::is_watch(ledger, entry) { &[Property::Watch] } else { &[] }
+        },
     },
     Rule {
         inferred_from: &["acquire"],
         // A token that is no integer makes `fencing` unknown, which is better than unchecked.
         infer: |ledger, entry| match (lock::is_leased(ledger, entry), lock::has_token(entry)) {
-            (true, true) => &[Promise::Leases, Promise::Fencing],
-            (true, false) => &[Promise::Leases],
+            (true, true) => &[Property::Leases, Property::Fencing],
+            (true, false) => &[Property::Leases],
             (false, _) => &[],
         },
     },
 ];
 
 /// Returns the properties of the object type that `keyspace` holds, if it holds one.
-pub(super) fn infer_properties(ledger: &Ledger, keyspace: &Keyspace) -> &'static [Promise] {
+pub(super) fn infer_properties(ledger: &Ledger, keyspace: &Keyspace) -> &'static [Property] {
     let entries = ledger.entries().iter().filter(|entry| keyspace.covers(ledger.key(entry)));
     let inferred = RULES.iter().find_map(|rule| {
         ledger.functions().iter().find(|f| rule.inferred_from.contains(&f.name()))?;

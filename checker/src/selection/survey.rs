@@ -2,11 +2,11 @@
 
 use crate::finding::{AwaitedData, Checker, Finding, Verdict};
 use crate::history::History;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 /// A property that the history need not have.
 pub(super) struct Optional {
-    pub(super) property: Promise,
+    pub(super) property: Property,
     /// `None` if the history is too long to check it without being asked.
     pub(super) checker: Option<Box<dyn Checker>>,
     pub(super) strength: Strength,

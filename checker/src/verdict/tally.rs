@@ -11,7 +11,7 @@ const KEYS_NAMED: usize = 3;
 
 /// The result for one key.
 #[derive(Clone, Debug)]
-pub(crate) enum Judgement {
+pub(crate) enum KeyResult {
     /// Every promise checked was kept.
     Kept,
     /// Not everything could be decided, for this reason.
@@ -33,19 +33,19 @@ pub(crate) struct Tally {
 impl Tally {
     /// Combines `keys` in their order; each has its name, the number of operations checked, and the
     /// result.
-    pub(crate) fn of(keys: impl IntoIterator<Item = (String, usize, Judgement)>) -> Tally {
+    pub(crate) fn of(keys: impl IntoIterator<Item = (String, usize, KeyResult)>) -> Tally {
         let (open, broken, anomalies) = (Vec::new(), Vec::new(), Vec::new());
         let mut tally =
             Tally { operations: 0, kept: 0, open, reasons: Vec::new(), broken, anomalies };
         for (key, operations, judgement) in keys {
             tally.operations += operations;
             match judgement {
-                Judgement::Kept => tally.kept += 1,
-                Judgement::Open(why) => {
+                KeyResult::Kept => tally.kept += 1,
+                KeyResult::Open(why) => {
                     tally.reasons.push(why.reason);
                     tally.open.push((key, why.detail));
                 }
-                Judgement::Broken(anomalies) => {
+                KeyResult::Broken(anomalies) => {
                     let name = anomalies.first().map(|anomaly| anomaly.name.clone());
                     tally.broken.push((key, name.unwrap_or_default()));
                     tally.anomalies.extend(anomalies);

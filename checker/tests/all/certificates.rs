@@ -5,7 +5,7 @@ use crate::stores::{Draw, deeds, history_of};
 use crate::support::{Plan, Shape, Story, rng};
 use checker::certificate::{Certificate, Claim, Kind, OfKey, Refuted, verify};
 use checker::model::FailedCas;
-use checker::{Checker, History, Keyspace, Linearizability, Promise, Terms, Value, Verdict};
+use checker::{Checker, History, Keyspace, Linearizability, Property, Terms, Value, Verdict};
 use test_size::{sample, scaled};
 
 /// Parses a history: `0 write 1` invokes an operation of process 0, `0 ok 1` completes it.
@@ -30,7 +30,7 @@ fn history(lines: &str) -> History {
 
 fn certificate(history: &History, model: Kind, claim: Claim) -> Certificate {
     let keys = vec![OfKey { key: None, model: Some(model), initial: Value::Nil, claim }];
-    let promise = Promise::Linearizability;
+    let promise = Property::Linearizability;
     Certificate { promise, operations: history.operations().len(), keys, ..Certificate::default() }
 }
 
@@ -200,7 +200,7 @@ fn no_part_of_a_good_history_proves_it_bad() {
                 claim,
             }];
             let certificate = Certificate {
-                promise: Promise::Linearizability,
+                promise: Property::Linearizability,
                 operations: 8,
                 keys,
                 ..Certificate::default()
@@ -336,7 +336,7 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
     let zero = history("0 read\n0 ok 0");
     let claim = Claim::Valid { order: vec![1] };
     let counter =
-        Certificate { promise: Promise::Sequential, ..certificate(&zero, Kind::Counter, claim) };
+        Certificate { promise: Property::Sequential, ..certificate(&zero, Kind::Counter, claim) };
     assert_eq!(why(verify(&zero, &counter)), "only registers can be checked against session order");
 
     let failed = history("0 write 1\n0 fail\n0 write 2\n0 info");
@@ -347,14 +347,18 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
             initial: Value::Nil,
             claim: Claim::Valid { order },
         }];
-        let idle =
-            Certificate { promise: Promise::Causal, operations: 2, keys, ..Certificate::default() };
+        let idle = Certificate {
+            promise: Property::Causal,
+            operations: 2,
+            keys,
+            ..Certificate::default()
+        };
         assert_eq!(why(verify(&failed, &idle)), "nothing happened");
     }
 
     // A correct verdict that cannot be verified is not claimed.
     let lists = history("0 write [2, 1]\n0 ok\n0 read\n0 ok [2, 1]");
-    for promise in [Promise::Sequential, Promise::Causal, Promise::Sessions] {
+    for promise in [Property::Sequential, Property::Causal, Property::Sessions] {
         let certificate = promise.certificate(&lists, &terms).unwrap();
         assert_eq!(verify(&lists, &certificate), Ok(Verdict::Unknown), "{promise}");
     }
@@ -369,7 +373,7 @@ fn an_order_of_causes_holds_each_behind_its_own() {
         verify(
             &history,
             &Certificate {
-                promise: Promise::Causal,
+                promise: Property::Causal,
                 operations: 3,
                 keys,
                 ..Certificate::default()
@@ -384,7 +388,7 @@ fn an_order_of_causes_holds_each_behind_its_own() {
 
 /// Returns the verdict on `promise`, after checking that its certificate is accepted and one with
 /// the opposite claim is not.
-fn proven(promise: Promise, history: &History, seed: u64) -> Verdict {
+fn proven(promise: Property, history: &History, seed: u64) -> Verdict {
     let terms = Terms::default();
     let mut certificate = promise.certificate(history, &terms).unwrap();
     let verdict = promise.checker(&terms).check(history).verdict;
@@ -412,7 +416,7 @@ fn proven(promise: Promise, history: &History, seed: u64) -> Verdict {
 
 #[test]
 fn what_is_said_of_stores_of_registers_is_proven() {
-    for promise in [Promise::Sequential, Promise::Causal, Promise::Sessions] {
+    for promise in [Property::Sequential, Property::Causal, Property::Sessions] {
         let (mut valid, mut invalid) = (0, 0);
         for seed in sample(0..4_000_u64) {
             let operations = 3 + seed as usize % 7;
@@ -441,7 +445,7 @@ fn what_is_said_of_the_elements_of_a_set_is_proven() {
         let shape = Shape::Set { unique: seed % 2 == 0 };
         let plan = Plan { shape, key: "s:1", operations, clients: 3, info: 100, fail: 50, lies };
         let events = Story::new(plan, &mut rng(seed)).tell();
-        match proven(Promise::Set, &History::from_events(events).unwrap(), seed) {
+        match proven(Property::Set, &History::from_events(events).unwrap(), seed) {
             Verdict::Valid => valid += 1,
             Verdict::Invalid => invalid += 1,
             Verdict::Unknown => {}

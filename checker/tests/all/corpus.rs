@@ -6,7 +6,7 @@
 
 use checker::certificate::{Certificate, verify};
 use checker::{
-    Function, History, Operation, Options, Outcome, Promise, Reason, SessionPromise, Terms,
+    Function, History, Operation, Options, Outcome, Property, Reason, SessionGuarantee, Terms,
     write_subhistory,
 };
 
@@ -60,7 +60,7 @@ fn a_session_anomaly_has_the_guarantee_that_its_file_name_begins_with() {
     {
         let fact = recorded.name.replace('-', " ");
         let anomaly = &judge(recorded).anomalies[0];
-        for guarantee in SessionPromise::ALL.map(|it| it.to_string()) {
+        for guarantee in SessionGuarantee::ALL.map(|it| it.to_string()) {
             assert!(
                 !fact.starts_with(&guarantee) || anomaly.name.contains(&guarantee),
                 "{fact}: {anomaly:#?}"
@@ -82,10 +82,10 @@ fn certificate(recorded: &Recorded) -> Option<Certificate> {
     }
     let promise = match recorded.folder.as_str() {
         "check" | "eventual" | "set-of-inserts" => return None,
-        "set-full" => Promise::Set,
-        "sessions" => Promise::Sessions,
-        "causal" => Promise::Causal,
-        "sequential" => Promise::Sequential,
+        "set-full" => Property::Set,
+        "sessions" => Property::Sessions,
+        "causal" => Property::Causal,
+        "sequential" => Property::Sequential,
         folder @ ("live" | "bank" | "constant-sum") => folder.parse().unwrap(),
         folder => {
             let judge = linearizability(folder).expect("a folder is a judgement");

@@ -2,7 +2,7 @@
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use checker::certificate::verify;
-use checker::{History, Options, Promise, Terms, Value, check_all, for_history};
+use checker::{History, Options, Property, Terms, Value, check_all, for_history};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
@@ -30,7 +30,7 @@ pub(crate) fn verdict(history: &History) -> Verdict {
 
 /// Returns the verdict on `promise`, which its certificate must prove.
 pub(crate) fn certified(history: &History, promise: &str) -> Verdict {
-    let promise: Promise = promise.parse().unwrap();
+    let promise: Property = promise.parse().unwrap();
     let finding = promise.checker(&terms()).check(history);
     let certificate = promise.certificate(history, &terms()).unwrap();
     assert_eq!(verify(history, &certificate), Ok(finding.verdict), "{finding:?} {certificate:?}");
@@ -188,7 +188,7 @@ fn a_register_is_invalid_exactly_if_no_initial_value_explains_it() {
     for log in test_size::sample(0..5_000).map(random_register) {
         let history = read(&log);
         let is_invalid = |history: &History, terms: &Terms| {
-            Promise::Linearizability.checker(terms).check(history).verdict == Invalid
+            Property::Linearizability.checker(terms).check(history).verdict == Invalid
         };
         let mut values = (0..4).map(Value::Int).chain([Value::Nil]);
         let always =
@@ -211,7 +211,7 @@ fn a_list_that_is_read_as_a_set_shows_no_order() {
     ] {
         assert_eq!(certified(&history(a, b, read), "strict-serializable"), expected, "{read}");
     }
-    let promise: Promise = "strict-serializable".parse().unwrap();
+    let promise: Property = "strict-serializable".parse().unwrap();
     let of_list = promise.certificate(&history("1", "2", "[1 2]"), &terms()).unwrap();
     assert!(verify(&history("1", "2", "#{1 2}"), &of_list).is_err());
     assert_eq!(verdict(&serial("ok append 2; ok append 1; ok read #{1 2}")), Unknown);

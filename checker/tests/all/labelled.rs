@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use checker::model::{FailedCas, ModelName};
 use checker::{
-    Causal, Checker, Eventual, Finding, History, Keyspace, Linearizability, Options, Promise,
+    Causal, Checker, Eventual, Finding, History, Keyspace, Linearizability, Options, Property,
     Sequential, Sessions, SetFull, Terms, Value, check_all, for_history,
 };
 
@@ -88,7 +88,7 @@ pub(crate) fn judge(recorded: &Recorded) -> Finding {
         "causal" => Box::new(Causal::new(all())),
         "sequential" => Box::new(Sequential::new(all()).of_each_key()),
         "live" | "bank" | "constant-sum" => {
-            recorded.folder.parse::<Promise>().unwrap().checker(&Terms::default())
+            recorded.folder.parse::<Property>().unwrap().checker(&Terms::default())
         }
         folder => Box::new(linearizability(folder).expect("a folder is a judgement")),
     };

@@ -7,7 +7,7 @@
 
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seen};
 use crate::support::rng;
-use checker::{Causal, Checker, Finding, SessionPromise as Promise, Sessions, Verdict, canonical};
+use checker::{Causal, Checker, Finding, SessionGuarantee, Sessions, Verdict, canonical};
 use test_size::{sample, scaled};
 
 /// Returns the position of the write of `value` in `order`; zero for the initial state.
@@ -23,19 +23,19 @@ type Version = (u32, i64);
 
 /// Returns for each write what a server that holds it must hold too: what the write's session had
 /// written and read before.
-fn hops(deeds: &[Deed], promises: &[Promise]) -> Vec<(Version, Version)> {
+fn hops(deeds: &[Deed], promises: &[SessionGuarantee]) -> Vec<(Version, Version)> {
     let has = |promise| promises.contains(&promise);
     let mut hops = Vec::new();
     for (at, deed) in deeds.iter().enumerate() {
         let Some(value) = deed.written() else { continue };
         let before = deeds[..at].iter().filter(|other| other.session == deed.session);
         for earlier in before {
-            let written = earlier.written().filter(|_| has(Promise::MonotonicWrites));
-            let read = earlier.read().filter(|_| has(Promise::WritesFollowReads));
+            let written = earlier.written().filter(|_| has(SessionGuarantee::MonotonicWrites));
+            let read = earlier.read().filter(|_| has(SessionGuarantee::WritesFollowReads));
             let held = written.into_iter().chain(read).filter(|value| *value != 0);
             hops.extend(held.map(|held| ((deed.key, value), (earlier.key, held))));
         }
-        let found = deed.read().filter(|v| *v != 0 && has(Promise::WritesFollowReads));
+        let found = deed.read().filter(|v| *v != 0 && has(SessionGuarantee::WritesFollowReads));
         hops.extend(found.map(|found| ((deed.key, value), (deed.key, found))));
     }
     hops
@@ -58,11 +58,11 @@ fn closed(mut held: Vec<Version>, hops: &[(Version, Version)]) -> Vec<Version> {
 
 /// Returns pairs: the write that a read returned, and another write of its key that its server must
 /// have held. `None` if a write would have to be held before itself.
-fn databases(deeds: &[Deed], promises: &[Promise]) -> Option<Vec<(Version, Version)>> {
+fn databases(deeds: &[Deed], promises: &[SessionGuarantee]) -> Option<Vec<(Version, Version)>> {
     let has = |promise| promises.contains(&promise);
     let hops = hops(deeds, promises);
     let precedes_itself = |(write, before): &(Version, Version)| {
-        has(Promise::WritesFollowReads) && closed(vec![*before], &hops).contains(write)
+        has(SessionGuarantee::WritesFollowReads) && closed(vec![*before], &hops).contains(write)
     };
     if hops.iter().any(precedes_itself) {
         return None;
@@ -79,8 +79,8 @@ fn databases(deeds: &[Deed], promises: &[Promise]) -> Option<Vec<(Version, Versi
         let Some(found) = deed.read() else { continue };
         let mut held = vec![(deed.key, found)];
         for earlier in deeds[..at].iter().filter(|other| other.session == deed.session) {
-            let written = earlier.written().filter(|_| has(Promise::ReadYourWrites));
-            let read = earlier.read().filter(|_| has(Promise::MonotonicReads));
+            let written = earlier.written().filter(|_| has(SessionGuarantee::ReadYourWrites));
+            let read = earlier.read().filter(|_| has(SessionGuarantee::MonotonicReads));
             held.extend(written.into_iter().chain(read).map(|value| (earlier.key, value)));
         }
         held.retain(|(_, value)| *value != 0);
@@ -91,7 +91,7 @@ fn databases(deeds: &[Deed], promises: &[Promise]) -> Option<Vec<(Version, Versi
 }
 
 /// Whether `promises` hold for the operations on one key, if its versions have this order.
-fn hold(deeds: &[Deed], order: &[Deed], promises: &[Promise]) -> Option<bool> {
+fn hold(deeds: &[Deed], order: &[Deed], promises: &[SessionGuarantee]) -> Option<bool> {
     let mut all = true;
     for (at, later) in deeds.iter().enumerate() {
         if let (Some(found), Some(left)) = (later.read(), later.written()) {
@@ -100,10 +100,10 @@ fn hold(deeds: &[Deed], order: &[Deed], promises: &[Promise]) -> Option<bool> {
         for earlier in deeds[..at].iter().filter(|deed| deed.session == later.session) {
             for promise in promises {
                 let (from, to, is_strict) = match promise {
-                    Promise::ReadYourWrites => (earlier.written(), later.read(), false),
-                    Promise::MonotonicReads => (earlier.read(), later.read(), false),
-                    Promise::MonotonicWrites => (earlier.written(), later.written(), true),
-                    Promise::WritesFollowReads => (earlier.read(), later.written(), true),
+                    SessionGuarantee::ReadYourWrites => (earlier.written(), later.read(), false),
+                    SessionGuarantee::MonotonicReads => (earlier.read(), later.read(), false),
+                    SessionGuarantee::MonotonicWrites => (earlier.written(), later.written(), true),
+                    SessionGuarantee::WritesFollowReads => (earlier.read(), later.written(), true),
                 };
                 let (Some(from), Some(to)) = (from, to) else { continue };
                 let (from, to) = (place(order, from)?, place(order, to)?);
@@ -128,7 +128,7 @@ fn some_order(order: &mut Vec<Deed>, rest: &[Deed], ask: &dyn Fn(&[Deed]) -> boo
 }
 
 /// Whether `promises` hold for some order of versions. `deeds` are sorted by real time.
-fn oracle(deeds: &[Deed], promises: &[Promise], is_real_time: bool) -> bool {
+fn oracle(deeds: &[Deed], promises: &[SessionGuarantee], is_real_time: bool) -> bool {
     let line = |deed: &Deed| deeds.iter().position(|other| other == deed);
     let is_written = |read: &Deed| {
         let writes = |other: &Deed| other.key == read.key && other.written() == read.read();
@@ -158,12 +158,12 @@ fn oracle(deeds: &[Deed], promises: &[Promise], is_real_time: bool) -> bool {
 const DRAW: Draw =
     Draw { operations: 7, sessions: 3, keys: 2, cas: 0, crashed: 0, is_unique: true };
 
-fn subset(number: u64) -> Vec<Promise> {
-    let all = Promise::ALL.into_iter().enumerate();
+fn subset(number: u64) -> Vec<SessionGuarantee> {
+    let all = SessionGuarantee::ALL.into_iter().enumerate();
     all.filter(|(at, _)| number & 1 << at != 0).map(|(_, promise)| promise).collect()
 }
 
-fn judge(deeds: &[Deed], promises: &[Promise], is_real_time: bool) -> Finding {
+fn judge(deeds: &[Deed], promises: &[SessionGuarantee], is_real_time: bool) -> Finding {
     let sessions = Sessions::new("k").promising(promises);
     let sessions = if is_real_time { sessions.in_real_time() } else { sessions };
     sessions.check(&history_of(deeds))
@@ -222,7 +222,7 @@ fn crashes_and_compare_and_sets_are_judged_as_by_every_order_of_versions() {
 }
 
 fn names(deeds: &[Deed]) -> Vec<(String, usize)> {
-    let finding = judge(deeds, &Promise::ALL, false);
+    let finding = judge(deeds, &SessionGuarantee::ALL, false);
     finding.anomalies.into_iter().map(|a| (a.name, a.witness.len())).collect()
 }
 
@@ -232,14 +232,14 @@ use Act::{Cas, Read, Write};
 fn a_session_that_misses_its_own_write_breaks_read_your_writes() {
     let deeds = [deed(0, 0, Write(1)), deed(0, 0, Read(0))];
     assert_eq!(names(&deeds), [("read your writes".to_owned(), 2)]);
-    let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
+    let because = &judge(&deeds, &SessionGuarantee::ALL, false).anomalies[0].because;
     assert!(because.contains("because process 0 did W1 first (read your writes)"), "{because}");
 }
 
 #[test]
 fn the_summary_of_a_violation_names_no_guarantee_that_held() {
     let deeds = [deed(0, 0, Write(1)), deed(0, 0, Read(0))];
-    let summary = judge(&deeds, &Promise::ALL, false).summary;
+    let summary = judge(&deeds, &SessionGuarantee::ALL, false).summary;
     assert!(summary.contains("read your writes") && !summary.contains("monotonic"), "{summary}");
 }
 
@@ -248,7 +248,7 @@ fn two_authors_who_each_find_the_other_lost_read_your_writes() {
     let deeds =
         [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(0, 0, Read(2)), deed(1, 0, Read(1))];
     assert_eq!(names(&deeds), [("read your writes".to_owned(), 4)]);
-    let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
+    let because = &judge(&deeds, &SessionGuarantee::ALL, false).anomalies[0].because;
     let told = "W1 comes before W2, because process 0 did it before R1, which returned 2";
     assert!(because.contains(told), "{because}");
 }
@@ -268,7 +268,7 @@ fn writes_seen_in_the_wrong_order_lost_monotonic_writes_or_reads() {
     let writes = [deed(0, 0, Write(1)), deed(0, 0, Write(2))];
     let deeds = [&writes[..], &[deed(1, 0, Read(2)), deed(1, 0, Read(1))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 4)]);
-    let reads_alone = [Promise::MonotonicReads];
+    let reads_alone = [SessionGuarantee::MonotonicReads];
     assert_eq!(judge(&deeds, &reads_alone, false).verdict, Verdict::Valid);
     assert_eq!(judge(&deeds, &reads_alone, true).verdict, Verdict::Invalid);
 }
@@ -278,8 +278,11 @@ fn a_swap_of_what_its_session_writes_later_lost_monotonic_writes() {
     let deeds = [deed(0, 0, Write(1)), deed(1, 0, Cas(3, 2)), deed(1, 0, Write(3))];
     let both = [("monotonic writes".to_owned(), 2), ("writes follow reads".to_owned(), 2)];
     assert_eq!(names(&deeds), both);
-    assert_eq!(judge(&deeds, &[Promise::MonotonicWrites], false).verdict, Verdict::Invalid);
-    assert_eq!(judge(&deeds, &[Promise::MonotonicReads], false).verdict, Verdict::Valid);
+    assert_eq!(
+        judge(&deeds, &[SessionGuarantee::MonotonicWrites], false).verdict,
+        Verdict::Invalid
+    );
+    assert_eq!(judge(&deeds, &[SessionGuarantee::MonotonicReads], false).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -299,7 +302,7 @@ fn what_sessions_cannot_tell_keeps_every_promise() {
     // A stale read of another session's value: no session had seen the newer one before.
     let deeds = [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(2, 0, Read(1))];
     assert_eq!(names(&deeds), []);
-    assert_eq!(judge(&deeds, &Promise::ALL, true).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds, &SessionGuarantee::ALL, true).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -307,12 +310,12 @@ fn the_second_write_seen_without_the_first_lost_monotonic_writes() {
     let writes = [deed(0, 0, Write(1)), deed(0, 1, Write(2))];
     let deeds = [&writes[..], &[deed(1, 1, Read(2)), deed(1, 0, Read(0))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 4)]);
-    let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
+    let because = &judge(&deeds, &SessionGuarantee::ALL, false).anomalies[0].because;
     let told = "Then process 0 did W1 before W2 (monotonic writes) and process 1 did R1, which \
                 returned 2, before R2 (monotonic reads), so that the server of R2 must hold W1. \
                 However R2 returned nil, the key's initial value: a contradiction.";
     assert!(because.ends_with(told), "{because}");
-    for alone in Promise::ALL {
+    for alone in SessionGuarantee::ALL {
         assert_eq!(judge(&deeds, &[alone], false).verdict, Verdict::Valid, "{alone}");
     }
 }
@@ -322,7 +325,7 @@ fn the_second_key_seen_without_the_newest_of_the_first_lost_monotonic_writes() {
     let writes = [deed(0, 0, Write(1)), deed(0, 0, Write(2)), deed(0, 1, Write(3))];
     let deeds = [&writes[..], &[deed(1, 1, Read(3)), deed(1, 0, Read(1))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 5)]);
-    let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
+    let because = &judge(&deeds, &SessionGuarantee::ALL, false).anomalies[0].because;
     assert!(
         because.contains("so that the server of R2 must hold W2, and R2 returned 1"),
         "{because}"
@@ -345,12 +348,14 @@ fn an_answer_on_another_key_seen_without_its_question_lost_writes_follow_reads()
 fn who_answers_and_then_misses_the_question_lost_it_by_the_own_write() {
     let deeds =
         [deed(0, 0, Write(1)), deed(1, 0, Read(1)), deed(1, 1, Write(2)), deed(1, 0, Read(0))];
-    let promises = [Promise::ReadYourWrites, Promise::WritesFollowReads];
+    let promises = [SessionGuarantee::ReadYourWrites, SessionGuarantee::WritesFollowReads];
     let finding = judge(&deeds, &promises, false);
     assert_eq!(finding.anomalies[0].name, "read your writes + writes follow reads");
     assert_eq!(finding.anomalies[0].witness.len(), 4);
     // Without writes follow reads, or without read your writes, the history is valid.
-    for fewer in [[Promise::ReadYourWrites, Promise::MonotonicWrites], [promises[1]; 2]] {
+    for fewer in
+        [[SessionGuarantee::ReadYourWrites, SessionGuarantee::MonotonicWrites], [promises[1]; 2]]
+    {
         assert_eq!(judge(&deeds, &fewer, false).verdict, Verdict::Valid, "{fewer:?}");
     }
 }
@@ -393,7 +398,11 @@ fn a_write_that_follows_a_read_of_itself_lost_writes_follow_reads() {
     let deeds =
         [deed(0, 1, Read(2)), deed(0, 0, Write(1)), deed(1, 0, Read(1)), deed(1, 1, Write(2))];
     assert_eq!(names(&deeds), [("writes follow reads".to_owned(), 4)]);
-    let others = [Promise::ReadYourWrites, Promise::MonotonicReads, Promise::MonotonicWrites];
+    let others = [
+        SessionGuarantee::ReadYourWrites,
+        SessionGuarantee::MonotonicReads,
+        SessionGuarantee::MonotonicWrites,
+    ];
     assert_eq!(judge(&deeds, &others, false).verdict, Verdict::Valid);
 }
 
@@ -406,9 +415,9 @@ fn a_write_comes_after_what_it_follows_by_way_of_another_key() {
         deed(1, 0, Write(3)),
         deed(1, 0, Read(1)),
     ];
-    let finding = judge(&deeds, &Promise::ALL, false);
+    let finding = judge(&deeds, &SessionGuarantee::ALL, false);
     assert_eq!(finding.verdict, Verdict::Invalid);
-    let promises = [Promise::ReadYourWrites, Promise::MonotonicWrites];
+    let promises = [SessionGuarantee::ReadYourWrites, SessionGuarantee::MonotonicWrites];
     assert_eq!(judge(&deeds, &promises, false).verdict, Verdict::Valid);
 }
 
@@ -418,7 +427,7 @@ fn an_unanswered_swap_of_an_old_value_is_shown_by_who_read_what_it_left() {
     let writes = [deed(0, 0, Write(1)), deed(0, 0, Write(2))];
     let deeds = [&writes[..], &[deed(1, 0, Read(2)), swap, deed(2, 0, Read(3))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 5)]);
-    let because = &judge(&deeds, &Promise::ALL, false).anomalies[0].because;
+    let because = &judge(&deeds, &SessionGuarantee::ALL, false).anomalies[0].because;
     assert!(because.contains("happened, because R2 read from it"), "{because}");
 }
 
@@ -426,7 +435,7 @@ fn an_unanswered_swap_of_an_old_value_is_shown_by_who_read_what_it_left() {
 fn what_sessions_do_besides_changes_nothing_of_what_is_told() {
     // Compares only the proofs: the introductions contain times, which differ.
     let told = |deeds: &[Deed], is_real_time| {
-        let anomalies = judge(deeds, &Promise::ALL, is_real_time).anomalies.into_iter();
+        let anomalies = judge(deeds, &SessionGuarantee::ALL, is_real_time).anomalies.into_iter();
         let proof = |because: &str| because.rsplit(" ms). ").next().map(str::to_owned);
         anomalies.map(|anomaly| (anomaly.name, proof(&anomaly.because))).collect::<Vec<_>>()
     };

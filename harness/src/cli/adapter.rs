@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use checker::{Function, Value};
 use clap::{Args, Subcommand};
 use workloads::{
-    BrokenClient, Client, Completion, Connector, Invocation, Speaks, WorkloadOptions as _,
+    BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
 };
 
 use super::{Failure, say};
@@ -104,7 +104,7 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
 fn connector(arguments: &CheckArguments) -> Arc<dyn Connector> {
     let register = workloads::RegisterOptions::default().build();
     let connector =
-        workloads::connector(&*register, &Speaks::Command(arguments.command.clone()), &[]);
+        workloads::connector(&*register, &Protocol::Command(arguments.command.clone()), &[]);
     connector.expect("a subprocess client supports registers")
 }
 

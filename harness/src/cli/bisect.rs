@@ -12,7 +12,7 @@ use super::execution::{Execution, conclude};
 use super::input::{load_suite, read_plan};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, default_runs, exit_code, print_error, say, style};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::trials::Seeds;
 use crate::trials::bisect::{BuildResult, first_bad};
 use crate::trials::executor::Stop;
@@ -63,7 +63,7 @@ pub(crate) struct BisectArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }

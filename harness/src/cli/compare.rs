@@ -13,9 +13,9 @@ use super::execution::{Execution, conclude};
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, exit_code, print_error, say, style};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::bench::{Benchmark, Options};
-use crate::trials::compare::{Change, Comparison, FigureChange, PromiseChange, Quantity, Turns};
+use crate::trials::compare::{Change, Comparison, FigureChange, PropertyChange, Quantity, Turns};
 use crate::trials::executor::Stop;
 use crate::trials::subject::{Document, Subject};
 
@@ -62,7 +62,7 @@ pub(crate) struct CompareArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -251,7 +251,9 @@ fn missing_figures(comparison: &Comparison) -> Option<String> {
     })
 }
 
-fn promise_row(PromiseChange { promise, broken, runs, change, .. }: &PromiseChange) -> [String; 4] {
+fn promise_row(
+    PropertyChange { promise, broken, runs, change, .. }: &PropertyChange,
+) -> [String; 4] {
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
     let change = match change {
         Change::None => "",

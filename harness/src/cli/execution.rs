@@ -9,7 +9,7 @@ use clap::Args;
 
 use super::check::JudgeArguments;
 use super::{Failure, exit_code, print_error};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::aliases;
 use crate::plan::words::duration_or_seconds;
 use crate::trials::Seeds;
@@ -52,7 +52,7 @@ impl Execution {
     }
 
     /// Returns an executor that kills the runs that it stops.
-    pub(super) fn executor(&self, tier: Tier) -> Result<Executor, Failure> {
+    pub(super) fn executor(&self, tier: NetworkMode) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
         let options: Vec<_> =
             tier.words().split_whitespace().map(|it| aliases::RUN_OPTIONS.stored(it)).collect();
@@ -62,7 +62,7 @@ impl Execution {
     /// Returns an executor whose stopped runs still check what they have recorded.
     pub(super) fn graceful_executor(
         &self,
-        tier: Tier,
+        tier: NetworkMode,
         judge: JudgeArguments,
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(tier)?;

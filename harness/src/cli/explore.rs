@@ -11,7 +11,7 @@ use super::execution::Execution;
 use super::input::{load_suite, seed};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, exit_code, print_error, say, style};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::aliases;
 use crate::plan::suite::NODES_MAX;
 use crate::trials::batch::Shard;
@@ -83,7 +83,7 @@ pub(crate) struct ExploreArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }

@@ -13,8 +13,8 @@ use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
 use super::result::Reporter;
 use super::run::{check_run, create_directory, print_header, run_cluster};
-use super::{Failure, ground, print_error, without_repeated_causes};
-use crate::cluster::tier::Tier;
+use super::{Failure, network, print_error, without_repeated_causes};
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
 use crate::run::judge;
@@ -81,17 +81,21 @@ pub(super) fn check(suite: &Suite) -> Result<(), Failure> {
 pub(super) fn record(
     plan: &Plan,
     directory: &RunDirectory,
-    tier: Tier,
+    tier: NetworkMode,
     judge: JudgeArguments,
 ) -> Result<u8, Failure> {
-    ground::prepare(plan)?;
+    network::prepare(plan)?;
     let mut options = plan.suite.record.clone().unwrap_or_default();
     // The guest resolves the plan's references again.
     let text = crate::plan::references::to_yaml(plan).map_err(Failure::harness)?;
     options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
     let run = vm::Run {
         directory: directory.path(),
-        arguments: if tier == Tier::Relays { vec!["--relays".to_owned()] } else { Vec::new() },
+        arguments: if tier == NetworkMode::Relays {
+            vec!["--relays".to_owned()]
+        } else {
+            Vec::new()
+        },
         options,
         timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
     };
@@ -150,7 +154,7 @@ pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&directory.plan())?;
     crate::plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
-    let tier = if arguments.relays { Tier::Relays } else { Tier::Namespaces };
+    let tier = if arguments.relays { NetworkMode::Relays } else { NetworkMode::Namespaces };
     let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
     let mut ending =
         run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()), None);

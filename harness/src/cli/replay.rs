@@ -17,8 +17,8 @@ use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
 use super::snapshot::{Origin, SnapshotOptions};
 use super::style;
-use super::{Failure, exit_code, ground, print_error, say};
-use crate::cluster::tier::Tier;
+use super::{Failure, exit_code, network, print_error, say};
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::trials::luck::{BugRate, Passes};
 use crate::trials::{self, Outcome, Seeds};
@@ -50,7 +50,7 @@ pub(crate) struct ReplayArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) times: u16,
@@ -97,7 +97,7 @@ pub(super) fn replay_plan(
     let _entered = reproduction.enter()?;
     let mut plan = reproduction.plan()?;
     plan.suite.pcap |= pcap;
-    ground::check(&plan.suite, *tier)?;
+    network::check(&plan.suite, *tier)?;
     if *record {
         recording::check(&plan.suite)?;
     }

@@ -22,11 +22,11 @@ use super::run_options::RunOptions;
 use super::snapshot::{Origin, SnapshotOptions};
 use super::withhold::SealOnDrop;
 use super::{
-    Failure, exit_code, faults, github, ground, print_error, recording, say,
+    Failure, exit_code, faults, github, network, print_error, recording, say,
     without_repeated_causes,
 };
+use crate::cluster::network_mode::NetworkMode;
 use crate::cluster::tasks::{block_on, spawn, spawn_blocking};
-use crate::cluster::tier::Tier;
 use crate::plan::Plan;
 use crate::run::nemesis::control::Session;
 use crate::run::progress::Progress;
@@ -64,7 +64,7 @@ pub(crate) struct DemoArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -104,13 +104,13 @@ pub(crate) fn run(
 
 fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
     let suite = arguments.load(source)?;
-    ground::check(&suite, arguments.tier)?;
+    network::check(&suite, arguments.tier)?;
     Ok(Plan::resolve(suite, seed(arguments.seed)?))
 }
 
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
-    ground::announce(&plan.suite, plan.cuts_links());
+    network::announce(&plan.suite, plan.cuts_links());
     super::say_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
 }
 
@@ -189,7 +189,7 @@ pub(super) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) 
 pub(super) fn execute(
     plan: &Plan,
     directory: &RunDirectory,
-    tier: Tier,
+    tier: NetworkMode,
     is_recorded: bool,
     repeat: &str,
     judge: JudgeArguments,
@@ -198,7 +198,7 @@ pub(super) fn execute(
     if is_recorded {
         return recording::record(plan, directory, tier, judge);
     }
-    let network_mode = ground::enter(plan, tier)?;
+    let network_mode = network::enter(plan, tier)?;
     let progress = Progress::new(plan.faults.len());
     let ending = run_cluster(plan, directory, network_mode, &progress, None);
     check_run(plan, directory, &ending, repeat, judge, Some(progress))

@@ -8,7 +8,7 @@ use super::check::JudgeArguments;
 use super::input::load_suite_with;
 use super::variables::Variables;
 use super::{Failure, default_runs};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::Suite;
 
 #[derive(Debug, Args)]
@@ -45,7 +45,7 @@ pub(crate) struct RunOptions {
         value_enum,
         default_value_t
     )]
-    pub(super) tier: Tier,
+    pub(super) tier: NetworkMode,
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
 }
@@ -78,7 +78,7 @@ impl Default for RunOptions {
             plan_only: false,
             pcap: false,
             record: false,
-            tier: Tier::default(),
+            tier: NetworkMode::default(),
             judge: JudgeArguments::default(),
         }
     }

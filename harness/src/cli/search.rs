@@ -8,7 +8,7 @@ use clap::Args;
 use super::Failure;
 use super::execution::Execution;
 use super::result::{Reporter, ResultOptions};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::words::duration_or_seconds;
 use crate::trials::search::Search;
 
@@ -34,7 +34,7 @@ pub(super) struct SearchOptions {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     pub(super) result: ResultOptions,
 }

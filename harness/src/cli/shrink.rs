@@ -12,7 +12,7 @@ use super::execution::Execution;
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, default_runs, print_error, say};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::words::duration_or_seconds;
 use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
@@ -50,7 +50,7 @@ pub(crate) struct ShrinkArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }

@@ -11,12 +11,12 @@ use clap::{Args, Subcommand};
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::Run;
-use results::sweep::{Cell, Promise, Sweep};
+use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::execution::{Execution, conclude};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_line, print_error, say, style, text_file};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::aliases::COLUMNS;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
@@ -95,7 +95,7 @@ struct RunnerOptions {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
 }
 
 impl RunnerOptions {
@@ -191,11 +191,11 @@ fn read_file(file: &Path) -> Result<String> {
 }
 
 /// Returns the properties that fail a cell. Weak configurations are there to violate the others.
-fn failures(cell: &Cell) -> impl Iterator<Item = &Promise> {
+fn failures(cell: &Cell) -> impl Iterator<Item = &PropertyVerdict> {
     cell.promises.iter().filter(|it| it.contradicts_theory() || it.verdict == Verdict::Unknown)
 }
 
-fn verdict<'p>(failures: impl Iterator<Item = &'p Promise>) -> Verdict {
+fn verdict<'p>(failures: impl Iterator<Item = &'p PropertyVerdict>) -> Verdict {
     failures.map(|it| it.verdict).max().unwrap_or(Verdict::Valid)
 }
 

@@ -243,7 +243,7 @@ mod tests {
 
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
-    use workloads::Standing;
+    use workloads::Leadership;
 
     use super::*;
     use crate::targets::bundled::Bundled;
@@ -317,10 +317,10 @@ mod tests {
 
     #[test]
     fn a_server_is_compared_with_those_that_have_the_same_data() {
-        let standing = |received, group: &str| Standing {
+        let standing = |received, group: &str| Leadership {
             received,
             group: group.to_owned(),
-            ..Standing::default()
+            ..Leadership::default()
         };
         let standings = [("n1", 9, "a"), ("n2", 2, "a"), ("n3", 5, "a"), ("n4", 99, "b")];
         let standings =

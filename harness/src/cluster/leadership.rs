@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use tokio::time::{Instant, sleep};
-use workloads::Standing;
+use workloads::Leadership;
 
 use super::Cluster;
 use crate::cluster::probe::Probe;
@@ -18,7 +18,7 @@ use crate::plan::targets::Capability;
 const ANSWER: Duration = Duration::from_millis(100);
 
 /// What each node says of itself. Nodes that do not answer are absent.
-pub(crate) type Standings = BTreeMap<String, Standing>;
+pub(crate) type Standings = BTreeMap<String, Leadership>;
 
 /// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
 pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {

@@ -21,7 +21,7 @@ use crate::cluster::Cluster;
 use crate::cluster::http::get;
 use crate::cluster::tasks::JoinSet;
 use crate::plan::suite::Suite;
-use crate::plan::targets::Sign;
+use crate::plan::targets::MarkSource;
 
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
 pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
@@ -46,8 +46,8 @@ impl Scrapers {
     pub(crate) fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
         let signs = suite.cluster.database().marks();
         let names = signs.values().filter_map(|sign| match sign {
-            Sign::Metric(name) => Some(name),
-            Sign::Log(_) => None,
+            MarkSource::Metric(name) => Some(name),
+            MarkSource::Log(_) => None,
         });
         let counters: Vec<Counter> = names.unique().map(|name| Counter::named(name)).collect();
         let (mut tasks, running) = (JoinSet::default(), watch::Sender::new(()));
@@ -119,12 +119,12 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
     let mut patterns = Vec::new();
     for (name, sign) in target.marks() {
         let hits = match &sign {
-            Sign::Log(pattern) => {
+            MarkSource::Log(pattern) => {
                 names.push(name.clone());
                 patterns.push(Regex::new(pattern)?);
                 0
             }
-            Sign::Metric(name) => {
+            MarkSource::Metric(name) => {
                 counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
             }
         };

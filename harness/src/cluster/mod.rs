@@ -19,6 +19,7 @@ mod maintenance;
 pub(crate) mod marks;
 pub(crate) mod members;
 pub mod network;
+pub mod network_mode;
 mod node;
 pub(crate) mod off_disk;
 pub(crate) mod probe;
@@ -29,7 +30,6 @@ mod startup;
 pub(crate) mod starvation;
 mod sync_watch;
 pub(crate) mod tasks;
-pub mod tier;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

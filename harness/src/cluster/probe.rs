@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use results::events::Journal;
-use workloads::{BoxFuture, Standing};
+use workloads::{BoxFuture, Leadership};
 
 use crate::cluster::life_cycle::AfterStart;
 use crate::cluster::machine::Machine;
@@ -32,6 +32,7 @@ pub(crate) struct Probe {
 
 impl Probe {
     /// Returns the probe of a local node of which only the address is known.
+    #[cfg(test)]
     pub(crate) fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
         let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
         let (name, nodes) = (address.to_string(), Vec::new());
@@ -82,7 +83,7 @@ impl Probe {
         self.bounded(timeout, self.target.replica_state(&self.node, timeout)).await
     }
 
-    pub(crate) async fn role(&self, timeout: Duration) -> Result<Standing> {
+    pub(crate) async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let asked = std::time::Instant::now();
         let standing = self.bounded(timeout, self.target.role(&self.node, timeout)).await?;
         self.journal.record_role(&self.node.name, asked, standing.leads);

@@ -11,7 +11,7 @@ use itertools::Itertools as _;
 use results::RunDirectory;
 use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
-use workloads::{Driver, Speaks};
+use workloads::{Driver, Protocol};
 
 use super::hosts::NodeCall;
 use super::instance::{Instance, Request, disk_of, own_program, write_file};
@@ -248,7 +248,7 @@ impl Cluster {
         let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
         let serves_redis_cli = plan.live_scenario().is_some()
             && !target.is_sandboxed()
-            && target.protocol() == Some(Speaks::Schism);
+            && target.protocol() == Some(Protocol::Schism);
         let address = |node: &str| match self.links.network {
             Network::Namespaces(_) if serves_redis_cli => {
                 (self.links.network.ip(node), REDIS_PORT).into()

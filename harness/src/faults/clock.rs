@@ -73,17 +73,20 @@ impl Fault for Clock {
         "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
     )];
 
-    fn validate(spec: &ClockSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ClockSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if spec.skews.is_empty() {
-            return Err(Mistake::at(&below("skews"), "must list at least one skew")
+            return Err(ValidationError::at(&below("skews"), "must list at least one skew")
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
         }
         for (number, skew) in spec.skews.iter().enumerate() {
             let late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
             if late || skew.is_none() {
                 let at = [&below("skews")[..], &[number.into()]].concat();
-                return Err(Mistake::at(&at, "does not skew the clock while the fault is active"));
+                return Err(ValidationError::at(
+                    &at,
+                    "does not skew the clock while the fault is active",
+                ));
             }
         }
         Ok(())

@@ -80,7 +80,7 @@ impl CommandSpec {
 
 impl CommandAct {
     /// Returns the commands `run`, `evidence` and `undo` for one node.
-    fn render(&self, templates: &Templates) -> Result<[Vec<String>; 3], Mistake> {
+    fn render(&self, templates: &Templates) -> Result<[Vec<String>; 3], ValidationError> {
         Ok([
             templates.command("run", &self.run)?,
             templates.command("evidence", &self.evidence)?,
@@ -128,7 +128,7 @@ impl Fault for Command {
     };
     const TAGS: &[Tag] = &[Tag::RunsInBackground];
 
-    fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
@@ -137,19 +137,20 @@ impl Fault for Command {
             } else {
                 "must select one of `cluster.target.actions`, and replaces `run`"
             };
-            return Err(Mistake::at(&[at, &["action".into()]].concat(), message));
+            return Err(ValidationError::at(&[at, &["action".into()]].concat(), message));
         }
         let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));
         acts.try_for_each(|act| Self::validate_act(&act, suite, at))
     }
 
-    fn validate_act(act: &CommandAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(act: &CommandAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if act.run.is_empty() {
-            return Err(Mistake::at(&[at, &["run".into()]].concat(), "names no program"));
+            return Err(ValidationError::at(&[at, &["run".into()]].concat(), "names no program"));
         }
         for node in &act.nodes {
             let commands = act.render(&Templates::example(suite, node));
-            commands.map_err(|it| Mistake::at(&[at, &it.path[1..]].concat(), it.message))?;
+            commands
+                .map_err(|it| ValidationError::at(&[at, &it.path[1..]].concat(), it.message))?;
         }
         Ok(())
     }

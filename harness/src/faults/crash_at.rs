@@ -94,15 +94,15 @@ impl Fault for CrashAt {
         ),
     ];
 
-    fn validate(spec: &CrashSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &CrashSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let points = [at, &["points".into()]].concat();
         if spec.points.is_empty() {
-            return Err(Mistake::at(&points, "names no point"));
+            return Err(ValidationError::at(&points, "names no point"));
         }
         let is_rare = |point| suite.cluster.memtable_bytes.is_none() && !REACHED.contains(point);
         if let Some(rare) = spec.points.iter().position(is_rare) {
             let at = [&points[..], &[rare.into()]].concat();
-            return Err(Mistake::at(&at, "is a crash point that no node reaches within a run").help(
+            return Err(ValidationError::at(&at, "is a crash point that no node reaches within a run").help(
                 "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
             ));
         }

@@ -162,7 +162,7 @@ impl Fault for CrashPoint {
         ("kill during recovery", 1, "recovery: true, every: 1s, lasting: 1500ms"),
     ];
 
-    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
         Self::validate_act(
             &spec.act(named.unwrap_or_else(|| suite.node_names().remove(0)), 1),
@@ -171,8 +171,13 @@ impl Fault for CrashPoint {
         )
     }
 
-    fn validate_act(act: &CrashPointAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        let refuse = |key: &str, why: &str| Err(Mistake::at(&[at, &[key.into()]].concat(), why));
+    fn validate_act(
+        act: &CrashPointAct,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<(), ValidationError> {
+        let refuse =
+            |key: &str, why: &str| Err(ValidationError::at(&[at, &[key.into()]].concat(), why));
         if act.before.nth == Some(0) {
             return refuse("nth", "is counted from 1");
         }

@@ -10,7 +10,7 @@ use crate::plan::fault::selector::Selector;
 use crate::plan::fault::{CommonOptions, Membership, ProcessSpec, Scene, Tag, TimedAct};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
-use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::suite::{Step, Suite, ValidationError};
 use crate::plan::targets::Capability;
 use crate::run::nemesis::fault::Executable;
 
@@ -30,7 +30,7 @@ pub(super) trait Fault {
     const OFFERS: &[Offer] = &[];
 
     /// Checks the fault's own keys. The caller checks the schedule, the selectors and the capabilities.
-    fn validate(_: &Self::Options, _: &Suite, _at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &Self::Options, _: &Suite, _at: &[Step]) -> Result<(), ValidationError> {
         Ok(())
     }
 
@@ -56,7 +56,7 @@ pub(super) trait Fault {
     fn action(act: Self::Act) -> impl Executable;
 
     /// Checks an act in a plan that was read from a file. The caller checks that its nodes exist.
-    fn validate_act(_: &Self::Act, _: &Suite, _at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(_: &Self::Act, _: &Suite, _at: &[Step]) -> Result<(), ValidationError> {
         Ok(())
     }
 
@@ -151,7 +151,7 @@ impl Selects {
     const ONE_CHANGE: &str =
         "affects one node at a time, because members carry out one change at a time";
 
-    pub(super) fn validate(self, spec: &ProcessSpec, at: &[Step]) -> Result<(), Mistake> {
+    pub(super) fn validate(self, spec: &ProcessSpec, at: &[Step]) -> Result<(), ValidationError> {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
             Selects::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
@@ -166,7 +166,7 @@ impl Selects {
             }
             _ => return Ok(()),
         };
-        Err(Mistake::at(&[at, &[key.into()]].concat(), why))
+        Err(ValidationError::at(&[at, &[key.into()]].concat(), why))
     }
 }
 

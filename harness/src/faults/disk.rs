@@ -19,7 +19,7 @@ fault_options! {
         /// The fraction of writes or fsyncs that fail with EIO, or ENOSPC for all writes, or the delay of each
         /// fsync.
         #[serde(rename(deserialize = "error"), alias = "trouble")]
-        pub trouble: Trouble,
+        pub trouble: DiskError,
         /// Whether the node loses power at the end, while fsyncs are still slow; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub power_loss: bool,
@@ -29,7 +29,7 @@ fault_options! {
 /// An error or slowdown of a running disk.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Trouble {
+pub enum DiskError {
     /// This fraction of writes fails with `EIO`, from 0 to 1.
     FailingWrites(#[schemars(range(min = 0, max = 1))] f64),
     /// This fraction of fsyncs fails with `EIO`, from 0 to 1.
@@ -44,26 +44,26 @@ pub enum Trouble {
     ),
 }
 
-impl Trouble {
+impl DiskError {
     /// Returns why the parameter is invalid.
     fn error(self) -> Option<&'static str> {
         match self {
-            Trouble::FailingWrites(share) | Trouble::FailingSyncs(share) => (!(share > 0.0
+            DiskError::FailingWrites(share) | DiskError::FailingSyncs(share) => (!(share > 0.0
                 && share <= 1.0))
                 .then_some("must be a fraction above 0 and at most 1"),
-            Trouble::SlowSyncs(longer) => longer.is_zero().then_some("must be greater than zero"),
-            Trouble::Full => None,
+            DiskError::SlowSyncs(longer) => longer.is_zero().then_some("must be greater than zero"),
+            DiskError::Full => None,
         }
     }
 }
 
-impl std::fmt::Display for Trouble {
+impl std::fmt::Display for DiskError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Trouble::FailingWrites(share) => write!(f, "{}% of writes fail", share * 100.0),
-            Trouble::FailingSyncs(share) => write!(f, "{}% of syncs fail", share * 100.0),
-            Trouble::Full => f.write_str("disk full"),
-            Trouble::SlowSyncs(longer) => write!(f, "syncs take {longer:?} longer"),
+            DiskError::FailingWrites(share) => write!(f, "{}% of writes fail", share * 100.0),
+            DiskError::FailingSyncs(share) => write!(f, "{}% of syncs fail", share * 100.0),
+            DiskError::Full => f.write_str("disk full"),
+            DiskError::SlowSyncs(longer) => write!(f, "syncs take {longer:?} longer"),
         }
     }
 }
@@ -76,7 +76,7 @@ pub struct BadDisk {
     pub node: String,
     /// The kind of disk fault.
     #[serde(rename(deserialize = "error"), alias = "trouble")]
-    pub trouble: Trouble,
+    pub trouble: DiskError,
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power_loss: bool,
@@ -123,15 +123,18 @@ impl Fault for Disk {
         ("full disk", 1, "error: full, every: 900ms, lasting: 400ms"),
     ];
 
-    fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let trouble = [at, &["trouble".into()]].concat();
         if let Some(why) = spec.trouble.error() {
-            return Err(Mistake::at(&trouble, why));
+            return Err(ValidationError::at(&trouble, why));
         }
-        if let Trouble::SlowSyncs(longer) = spec.trouble
+        if let DiskError::SlowSyncs(longer) = spec.trouble
             && longer > spec.lasting
         {
-            return Err(Mistake::at(&trouble, "an fsync would take longer than the fault lasts"));
+            return Err(ValidationError::at(
+                &trouble,
+                "an fsync would take longer than the fault lasts",
+            ));
         }
         Ok(())
     }
@@ -202,12 +205,12 @@ impl FaultAction for Disk {
 }
 
 /// Returns the orders that cause this trouble.
-fn orders(trouble: Trouble) -> Orders {
+fn orders(trouble: DiskError) -> Orders {
     let sound = Orders::default();
     match trouble {
-        Trouble::FailingWrites(failing_writes) => Orders { failing_writes, ..sound },
-        Trouble::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..sound },
-        Trouble::Full => Orders { full: 1.0, ..sound },
-        Trouble::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..sound },
+        DiskError::FailingWrites(failing_writes) => Orders { failing_writes, ..sound },
+        DiskError::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..sound },
+        DiskError::Full => Orders { full: 1.0, ..sound },
+        DiskError::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..sound },
     }
 }

@@ -31,7 +31,7 @@ impl AnyFault for FaultSpec {
             || CLIENT_LINK_TAGS.contains(&tag) && dispatch!(self, |spec| F::reaches_clients(spec))
     }
 
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if self.is_skipped(suite) {
             return Ok(());
         }
@@ -52,7 +52,7 @@ impl AnyFault for Act {
             || CLIENT_LINK_TAGS.contains(&tag) && self.links().is_some_and(links::reach_clients)
     }
 
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         check_support(self.kind(), suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
         // Nodes are not listed in a fixed order, so the error points at the fault.
@@ -202,9 +202,9 @@ impl fmt::Display for Act {
 }
 
 /// Refuses the fault `name` if the target lacks a capability for it, or if it cannot run on hosts.
-fn check_support(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+fn check_support(name: &str, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
     if !suite.cluster.hosts.is_empty() && has_tag(name, &[], Tag::NeedsOneMachine) {
-        let mistake = Mistake::at(at, format!("`{name}` needs all nodes on this machine"));
+        let mistake = ValidationError::at(at, format!("`{name}` needs all nodes on this machine"));
         return Err(mistake.help("leave out this fault, or `cluster.hosts`"));
     }
     let missing =
@@ -215,7 +215,7 @@ fn check_support(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Mistake> 
         .map(|it| aliases::FAULTS.documented(it.name))
         .join(", ");
     let name = aliases::FAULTS.documented(name);
-    Err(Mistake::at(at, format!("`{name}` {}", lacks(suite, capability)))
+    Err(ValidationError::at(at, format!("`{name}` {}", lacks(suite, capability)))
         .help(format!("this target supports: {supported}")))
 }
 

@@ -76,7 +76,7 @@ impl Fault for FileCorruption {
     const TAGS: &[Tag] =
         &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption];
 
-    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec {
@@ -91,7 +91,7 @@ impl Fault for FileCorruption {
                 } else if other.every.is_none() {
                     unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes));
                 } else {
-                    return Err(Mistake::at(
+                    return Err(ValidationError::at(
                         at,
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
                     ));
@@ -101,7 +101,7 @@ impl Fault for FileCorruption {
                 || fault.changes_members()
             {
                 let name = crate::plan::aliases::FAULTS.documented(fault.kind());
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     at,
                     format!(
                         "cannot be combined with `{name}`: together they could destroy every copy of a write"
@@ -110,7 +110,7 @@ impl Fault for FileCorruption {
             }
         }
         if suite.cluster.nodes == 1 && suite.must_recover {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 at,
                 "on a single node excludes `must-recover`, because it may refuse corrupted data",
             ));
@@ -124,7 +124,7 @@ impl Fault for FileCorruption {
                     .filter(|candidates| nodes.iter().any(|it| candidates.contains(it)))
                     .count();
             if count * 2 >= replicas {
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     at,
                     format!(
                         "the suite corrupts {count} of {replicas} replicas, which is not a minority"
@@ -164,7 +164,10 @@ impl Fault for FileCorruption {
 }
 
 /// Returns the suite's faults, with each scenario replaced by the faults that it starts.
-fn faults_and_steps<'s>(suite: &'s Suite, at: &[Step]) -> Result<Vec<&'s FaultSpec>, Mistake> {
+fn faults_and_steps<'s>(
+    suite: &'s Suite,
+    at: &[Step],
+) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
         let FaultSpec::Scenario(scenario) = fault else {
@@ -173,7 +176,7 @@ fn faults_and_steps<'s>(suite: &'s Suite, at: &[Step]) -> Result<Vec<&'s FaultSp
         };
         for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
             if step.spec.has(Tag::KeepsCorruption) && !step.has_fixed_nodes() {
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     at,
                     "must name its nodes as a step, because other choices could corrupt a majority",
                 ));

@@ -33,7 +33,7 @@ impl Fault for ForeignDisk {
     const TAGS: &[Tag] =
         &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 

@@ -66,14 +66,14 @@ impl Fault for Hold {
     const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsOneMachine];
     const OFFERS: &[Offer] = &[("held traffic", 1, "every: 700ms, lasting: 1400ms")];
 
-    fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if candidates(spec, suite).is_empty() {
-            return Err(Mistake::at(at, "a single node has no links"));
+            return Err(ValidationError::at(at, "a single node has no links"));
         }
         Ok(())
     }
 
-    fn validate_act(act: &HoldAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(act: &HoldAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
     }
 

@@ -131,18 +131,18 @@ impl Fault for Impair {
         ("lost packets", 1, "links: [isolate, random], like: flaky, every: 500ms, lasting: 1400ms"),
     ];
 
-    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let ImpairSpec { links, like, how, .. } = spec;
         spec.selection().validate("links", suite, at)?;
         if like.is_some() == how.is_some() {
             let message = "needs exactly one of `like` and `how`";
-            return Err(Mistake::at(at, message).help(
+            return Err(ValidationError::at(at, message).help(
                 "like: slow, like: flaky, or how: { delay: 20ms, jitter: 5ms, loss: 0.01 }",
             ));
         }
         if links.is_empty() {
-            return Err(Mistake::at(&below("links"), "names no shape"));
+            return Err(ValidationError::at(&below("links"), "names no shape"));
         }
         if let Some(how) = how {
             validate_impairment(how, &below("how"))?;
@@ -152,7 +152,7 @@ impl Fault for Impair {
         let Impairment { delay, jitter, tail, .. } = spec.impairment();
         if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";
-            return Err(Mistake::at(&below("lasting"), message));
+            return Err(ValidationError::at(&below("lasting"), message));
         }
         Ok(())
     }

@@ -22,7 +22,7 @@ impl Fault for Join {
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("join", 16, "at: 500ms, lasting: 6s")];
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)
     }

@@ -23,7 +23,7 @@ impl Fault for Leave {
     const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster];
     const OFFERS: &[Offer] = &[("leave", 12, "at: 500ms, lasting: 6s")];
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)
     }
 

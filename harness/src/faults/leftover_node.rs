@@ -36,7 +36,7 @@ impl Fault for LeftoverNode {
         Tag::AssumesFixedMembers,
     ];
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 

@@ -128,19 +128,19 @@ impl Fault for LoseDatacentre {
     );
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement];
 
-    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         for (index, name) in spec.datacentres.iter().enumerate() {
             let at = [at, &["datacentres".into(), index.into()]].concat();
             known_datacentre(suite, name, &at)?;
             if let Some(why) = obstacle(suite, name) {
-                return Err(Mistake::at(&at, why));
+                return Err(ValidationError::at(&at, why));
             }
         }
         if spec.candidates(suite).is_empty() {
             let centres = &suite.cluster.datacentres;
             let why = centres.keys().next().and_then(|name| obstacle(suite, name));
             let why = why.unwrap_or_else(|| "the cluster has no data centres".to_owned());
-            return Err(Mistake::at(at, why)
+            return Err(ValidationError::at(at, why)
                 .help("for example: datacentres: { east: [n1], west: [n2], north: [n3] }"));
         }
         Ok(())

@@ -99,7 +99,7 @@ impl Fault for Partition {
         ("all links cut", 1, "shapes: [shatter], every: 900ms, lasting: 1s"),
     ];
 
-    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
         spec.selection().validate("shapes", suite, at)?;
@@ -107,24 +107,23 @@ impl Fault for Partition {
             !(shapes.is_empty() && groups.is_empty() && nodes.is_empty() && spec.at_once.is_one());
         if !selects_links && primaries_of.is_none() {
             let help = "shapes: [halves, isolate, one-way, bridge, majority-ring], or groups: [[n1], [n2, n3]]";
-            return Err(Mistake::at(at, "needs `shapes`, `groups` or `nodes`").help(help));
+            return Err(ValidationError::at(at, "needs `shapes`, `groups` or `nodes`").help(help));
         }
         if let Some(key) = primaries_of {
             if selects_links {
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     at,
                     "takes shapes, groups, nodes or primaries-of, not several of them",
                 ));
             }
             let at = below("primaries-of");
             if !suite.cluster.supports(Capability::Keyspaces) {
-                return Err(Mistake::at(&at, lacks(suite, Capability::Keyspaces)));
+                return Err(ValidationError::at(&at, lacks(suite, Capability::Keyspaces)));
             }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
-                return Err(
-                    Mistake::at(&at, message).help("a key begins with its keyspace: register:1")
-                );
+                return Err(ValidationError::at(&at, message)
+                    .help("a key begins with its keyspace: register:1"));
             };
             known_keyspace(suite, keyspace, &at)?;
         }
@@ -164,8 +163,8 @@ impl Fault for Partition {
         !spec.shapes.contains(&Shape::Swizzle) && spec.selection().draws_around_leader()
     }
 
-    fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if act.is_empty() { Err(Mistake::at(at, "blocks no links")) } else { Ok(()) }
+    fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+        if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
     }
 
     /// A data centre stays the same, also while it has no members.

@@ -70,9 +70,13 @@ impl Fault for PortPartition {
         link_selectors(&mut spec.nodes, &mut spec.groups)
     }
 
-    fn validate(spec: &PortPartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(
+        spec: &PortPartitionSpec,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<(), ValidationError> {
         if spec.shapes.contains(&Shape::Swizzle) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 &[at, &["shapes".into()]].concat(),
                 "only `partition` has the shape swizzle",
             ));

@@ -13,7 +13,7 @@ pub(super) use crate::plan::fault::{
 };
 pub(super) use crate::plan::schema::values::{DurationText, Selectors};
 pub(super) use crate::plan::shuffled;
-pub(super) use crate::plan::suite::{Mistake, Step, Suite, lacks};
+pub(super) use crate::plan::suite::{Step, Suite, ValidationError, lacks};
 pub(super) use crate::plan::targets::Capability;
 pub(super) use crate::run::nemesis::fault::{
     Evidence, Executable, FaultAction, FaultContext, FaultProgress, Healed, NOT_RUNNING, millis,

@@ -22,11 +22,11 @@ pub(crate) mod data {
     pub use crate::faults::client_partition::{ClientPartitionAct, ClientPartitionSpec};
     pub use crate::faults::clock::{ClockSpec, WrongClock};
     pub use crate::faults::command::{CommandAct, CommandSpec};
+    pub use crate::faults::corruption::{CorruptionAct, CorruptionSpec};
     pub use crate::faults::crash_at::{Crash, CrashSpec};
     pub(crate) use crate::faults::crash_point::CrashKind;
     pub use crate::faults::crash_point::{CrashPointAct, CrashPointSpec};
-    pub use crate::faults::damage::{DamageSpec, Rot};
-    pub use crate::faults::disk::{BadDisk, DiskSpec, Trouble};
+    pub use crate::faults::disk::{BadDisk, DiskError, DiskSpec};
     pub use crate::faults::file_corruption::{FileCorruptionAct, FileCorruptionSpec};
     pub use crate::faults::hold::{HoldAct, HoldSpec};
     pub use crate::faults::impair::{ImpairSpec, Preset};
@@ -119,13 +119,13 @@ faults! {
     Kill(ProcessSpec => Vec<String>) = kill::Kill,
     Restart(RestartSpec => Restart) = restart::RollingRestart,
     Pause(ProcessSpec => Vec<String>) = pause::Pause,
-    Storm(ProcessSpec => String) = storm::Storm,
+    CrashLoop(ProcessSpec => String) = crash_loop::CrashLoop,
     SlowStart(ProcessSpec => String) = slow_start::SlowStart,
     OutOfFiles(ProcessSpec => String) = out_of_files::OutOfFiles,
     PowerLoss(ProcessSpec => Vec<String>) = power_loss::PowerLoss,
     CrashAt(CrashSpec => Crash) = crash_at::CrashAt,
     Disk(DiskSpec => BadDisk) = disk::Disk,
-    Damage(DamageSpec => Rot) = damage::Damage,
+    Corruption(CorruptionSpec => CorruptionAct) = corruption::Corruption,
     Wipe(ProcessSpec => String) = wipe::Wipe,
     SwapDisks(SwapSpec => Vec<String>) = swap_disks::SwapDisks,
     Reconfigure(ReconfigureSpec => Reconfiguration) = reconfigure::Reconfigure,

@@ -25,7 +25,7 @@ impl Fault for Remove {
     const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks];
     const OFFERS: &[Offer] = &[("remove", 12, "at: 500ms, lasting: 8s")];
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_two_copies(suite)
     }

@@ -46,7 +46,7 @@ impl Fault for Replace {
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("replace", 12, "at: 500ms, lasting: 6s")];
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)?;
         membership::require_two_copies(suite)

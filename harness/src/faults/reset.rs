@@ -84,7 +84,7 @@ impl Fault for Reset {
         link_selectors(&mut spec.nodes, &mut spec.groups)
     }
 
-    fn validate(spec: &ResetSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ResetSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         spec.selection().validate("shapes", suite, at)
     }
 

@@ -83,12 +83,12 @@ impl Fault for RollingRestart {
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
 
-    fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
     }
 
-    fn validate_act(act: &Restart, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(act: &Restart, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let at = &[at, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
@@ -97,11 +97,11 @@ impl Fault for RollingRestart {
             .cluster
             .database()
             .validate_upgrade(&act.nodes)
-            .map_err(|why| Mistake::at(at, why))?;
+            .map_err(|why| ValidationError::at(at, why))?;
         if suite.cluster.supports(Capability::Upgrade) {
             return Ok(());
         }
-        Err(Mistake::at(at, lacks(suite, Capability::Upgrade)))
+        Err(ValidationError::at(at, lacks(suite, Capability::Upgrade)))
     }
 
     fn draw(spec: &RestartSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {

@@ -57,11 +57,11 @@ impl Fault for Reweigh {
     const TAGS: &[Tag] = &[Tag::ChangesMembers];
     const OFFERS: &[Offer] = &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")];
 
-    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(Mistake::at(&[at, &["weight".into()]].concat(), message));
+            return Err(ValidationError::at(&[at, &["weight".into()]].concat(), message));
         }
         Ok(())
     }

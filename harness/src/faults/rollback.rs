@@ -30,7 +30,7 @@ impl Fault for Rollback {
     const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData];
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 

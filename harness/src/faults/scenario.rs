@@ -91,25 +91,28 @@ impl Fault for Scenario {
     const NODES: &str = "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.";
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::HasSteps];
 
-    fn validate(spec: &ScenarioSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ScenarioSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if spec.steps().is_empty() {
-            return Err(Mistake::at(at, "needs `steps`, or the `name` of a built-in scenario")
-                .help(format!("there are: {}", LIBRARY.keys().join(", "))));
+            return Err(ValidationError::at(
+                at,
+                "needs `steps`, or the `name` of a built-in scenario",
+            )
+            .help(format!("there are: {}", LIBRARY.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, at);
         result.map_err(|mistake| if spec.steps.is_empty() { mistake.up_to(at) } else { mistake })
     }
 
-    fn validate_act(act: &ScenarioAct, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(act: &ScenarioAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         different_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
-            return Err(Mistake::at(at, "cannot be combined with `cluster.scale`"));
+            return Err(ValidationError::at(at, "cannot be combined with `cluster.scale`"));
         }
         if act.steps.iter().all(|step| step.fault().is_none()) {
-            return Err(Mistake::at(at, "starts no fault"));
+            return Err(ValidationError::at(at, "starts no fault"));
         }
         scenario::validate(&act.steps, act.nodes.clone(), suite)
-            .map_err(|it| Mistake { path: [at, &it.path].concat(), ..it })
+            .map_err(|it| ValidationError { path: [at, &it.path].concat(), ..it })
     }
 
     fn draw(spec: &ScenarioSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {

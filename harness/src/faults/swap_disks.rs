@@ -47,9 +47,9 @@ impl Fault for SwapDisks {
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
     const OFFERS: &[Offer] = &[("swapped disks", 1, "at: 1s, lasting: 500ms")];
 
-    fn validate(_: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(at, "needs a cluster of at least two nodes"));
+            return Err(ValidationError::at(at, "needs a cluster of at least two nodes"));
         }
         Ok(())
     }

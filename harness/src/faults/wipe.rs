@@ -41,7 +41,7 @@ impl Fault for Wipe {
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk];
     const OFFERS: &[Offer] = &[("lost disk", 6, "every: 1200ms, lasting: 300ms")];
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 

@@ -11,20 +11,20 @@ use crate::plan::configuration;
 use crate::plan::fault::AnyFault;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::validate::validate_with_optional_workloads;
-use crate::plan::suite::{Mistake, known_nodes, roles, steps};
+use crate::plan::suite::{ValidationError, known_nodes, roles, steps};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
 
 /// Returns the first mistake found, in the order of the file.
-pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
+pub(super) fn validate(plan: &Plan) -> Result<(), ValidationError> {
     validate_with_optional_workloads(&plan.suite).map_err(|mistake| mistake.below("suite"))?;
     clients(plan)?;
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         if !numbers.insert(fault.fault) {
             let message = format!("duplicate fault number {}", fault.fault);
-            return Err(Mistake::at(steps!["faults", index, "fault"], message));
+            return Err(ValidationError::at(steps!["faults", index, "fault"], message));
         }
         fault.validate_leader(&plan.suite, steps!["faults", index])?;
         fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
@@ -35,7 +35,7 @@ pub(super) fn validate(plan: &Plan) -> Result<(), Mistake> {
 }
 
 /// Checks that each reconfiguration leads to a configuration that nodes accept.
-fn reconfigurations(plan: &Plan) -> Result<(), Mistake> {
+fn reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults);
     sequence.map(drop).map_err(|(index, why)| {
         why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
@@ -44,47 +44,47 @@ fn reconfigurations(plan: &Plan) -> Result<(), Mistake> {
 
 /// Checks that each line of the script uses an existing client, and a key of that client's
 /// workload.
-fn script(plan: &Plan) -> Result<(), Mistake> {
+fn script(plan: &Plan) -> Result<(), ValidationError> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
         let message = format!("must be from 1 to {COPIES_MAX}, not {}", plan.copies);
-        return Err(Mistake::at(steps!["copies"], message));
+        return Err(ValidationError::at(steps!["copies"], message));
     }
     if plan.copies > 1 && plan.script.is_empty() {
-        return Err(Mistake::at(steps!["copies"], "there is no script to play"));
+        return Err(ValidationError::at(steps!["copies"], "there is no script to play"));
     }
     for (index, line) in plan.script.iter().enumerate() {
         if line.at > plan.working_time() {
             let message = format!("clients have stopped by then: after {:?}", plan.working_time());
-            return Err(Mistake::at(steps!["script", index, "at"], message));
+            return Err(ValidationError::at(steps!["script", index, "at"], message));
         }
         let Some(client) = plan.clients.get(line.client as usize) else {
             let message = format!("there is no client {}", line.client);
-            return Err(Mistake::at(steps!["script", index, "client"], message));
+            return Err(ValidationError::at(steps!["script", index, "client"], message));
         };
         let keyspace = plan.suite.workloads[client.workload].workload.keyspace();
         if line.key.split_once(':').is_none_or(|(prefix, _)| prefix != keyspace) {
             let message = format!("client {} uses keys of `{keyspace}:`", line.client);
-            return Err(Mistake::at(steps!["script", index, "key"], message));
+            return Err(ValidationError::at(steps!["script", index, "key"], message));
         }
     }
     Ok(())
 }
 
-fn clients(plan: &Plan) -> Result<(), Mistake> {
+fn clients(plan: &Plan) -> Result<(), ValidationError> {
     let (workloads, serving) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
             let message = format!("clients are numbered from 0, so this is {index}");
-            return Err(Mistake::at(steps!["clients", index, "client"], message));
+            return Err(ValidationError::at(steps!["clients", index, "client"], message));
         }
         if client.workload >= workloads {
             let message = format!("there is no workload {}: {workloads} in all", client.workload);
-            return Err(Mistake::at(steps!["clients", index, "workload"], message)
+            return Err(ValidationError::at(steps!["clients", index, "workload"], message)
                 .help("workloads are counted from 0"));
         }
         let at = steps!["clients", index, "nodes"];
         if client.nodes.is_empty() {
-            return Err(Mistake::at(at, "names no node"));
+            return Err(ValidationError::at(at, "names no node"));
         }
         known_nodes(&plan.suite, &client.nodes, at)?;
         roles::require_client_nodes(&serving, &client.nodes, at)?;
@@ -94,17 +94,17 @@ fn clients(plan: &Plan) -> Result<(), Mistake> {
 
 /// Checks that each fault begins and ends within the faults phase, so that all are healed
 /// afterwards.
-fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), Mistake> {
+fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
         let message = "must be greater than zero";
-        return Err(Mistake::at(steps!["faults", index, "lasting"], message));
+        return Err(ValidationError::at(steps!["faults", index, "lasting"], message));
     }
     let ends: Option<Duration> = fault.at.checked_add(fault.lasting);
     if fault.at < begin || ends.is_none_or(|ends| ends > end) {
         let message = format!("is not within the faults phase, which is from {begin:?} to {end:?}");
-        return Err(Mistake::at(steps!["faults", index, "at"], message));
+        return Err(ValidationError::at(steps!["faults", index, "at"], message));
     }
     Ok(())
 }

@@ -8,12 +8,12 @@ use anyhow::{Result, ensure};
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use sandbox::image::{Content, HealthCheck};
 use sandbox::isolation::exec::is_listening;
-use workloads::{BoxFuture, Driver, Speaks, Standing};
+use workloads::{BoxFuture, Driver, Leadership, Protocol};
 
 use super::yaml::Definition;
-use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
+use super::{Capability, Launch, MarkSource, NodeContext, NodeGroup, ReplicaState, Target};
 use crate::plan::Plan;
-use crate::plan::suite::{Mistake, Suite, steps};
+use crate::plan::suite::{Suite, ValidationError, steps};
 use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{
@@ -35,7 +35,10 @@ pub(super) struct ComposeTarget {
 }
 
 impl ComposeTarget {
-    pub(super) fn new(compose: &Compose, own: &Description) -> Result<ComposeTarget, Mistake> {
+    pub(super) fn new(
+        compose: &Compose,
+        own: &Description,
+    ) -> Result<ComposeTarget, ValidationError> {
         refuse_launch_keys(own)?;
         let project = Arc::clone(compose.project());
         let roles = project.roles(own.client.is_some() || own.leader.is_some());
@@ -45,7 +48,7 @@ impl ComposeTarget {
         {
             let message =
                 format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
-            return Err(Mistake::at(steps!["cluster", "target"], message)
+            return Err(ValidationError::at(steps!["cluster", "target"], message)
                 .help("if it serves no clients, list the services that do as `compose.servers`"));
         }
         let description = Description {
@@ -87,7 +90,7 @@ impl ComposeTarget {
     }
 }
 
-fn refuse_launch_keys(own: &Description) -> Result<(), Mistake> {
+fn refuse_launch_keys(own: &Description) -> Result<(), ValidationError> {
     let keys = [
         ("like", own.like.is_some()),
         ("program", own.program.is_some()),
@@ -104,7 +107,7 @@ fn refuse_launch_keys(own: &Description) -> Result<(), Mistake> {
         ("host-names", !own.host_names.is_empty()),
     ];
     let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
-    Err(Mistake::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
+    Err(ValidationError::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
         .help("to change how services run, name a further Compose file in `compose.overrides`"))
 }
 
@@ -176,14 +179,14 @@ impl Target for ComposeTarget {
         })
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
         if self
             .own
             .volume
             .as_ref()
             .is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty())
         {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["cluster", "target", "volume"],
                 "must be an absolute path below the root",
             ));
@@ -243,7 +246,7 @@ impl Target for ComposeTarget {
         self.definition.connection(node)
     }
 
-    fn protocol(&self) -> Option<Speaks> {
+    fn protocol(&self) -> Option<Protocol> {
         self.definition.protocol()
     }
 
@@ -298,7 +301,7 @@ impl Target for ComposeTarget {
         self.definition.replicas(suite, keyspace)
     }
 
-    fn marks(&self) -> BTreeMap<String, Sign> {
+    fn marks(&self) -> BTreeMap<String, MarkSource> {
         self.definition.marks()
     }
 
@@ -316,7 +319,7 @@ impl Target for ComposeTarget {
         &'a self,
         node: &'a NodeContext,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<Standing>> {
+    ) -> BoxFuture<'a, Result<Leadership>> {
         self.definition.role(node, timeout)
     }
 }

@@ -9,9 +9,9 @@ pub(crate) mod yaml;
 
 pub use registry::register;
 
-pub use crate::plan::suite::validate::Mistake;
+pub use crate::plan::suite::validate::ValidationError;
 pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
 pub use crate::plan::targets::{
-    Capability, Launch, MayExit, NodeContext, NodeGroup, NodeKind, Peer, RestartPolicy, Sign,
+    Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer, RestartPolicy,
     StartCondition, membership,
 };

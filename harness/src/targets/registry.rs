@@ -3,13 +3,13 @@
 use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 
 use itertools::Itertools as _;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::Target;
 use super::bundled::{self, Bundled};
 use super::compose::ComposeTarget;
 use super::yaml::{BuiltIn, Definition};
-use crate::plan::suite::{ClusterSpec, Mistake, steps};
+use crate::plan::suite::{ClusterSpec, ValidationError, steps};
 use crate::plan::targets::interface::TargetLookup;
 use crate::plan::targets::keyspaces::KeyspaceApi;
 use crate::plan::targets::{Capability, Description, TargetSpec};
@@ -87,8 +87,9 @@ static REGISTERED: LazyLock<RwLock<Vec<Arc<dyn Target>>>> =
 /// ```
 pub fn register(target: impl Target + 'static) {
     let name = target.name();
-    let replaces = built_in(name)
-        .is_some_and(|it| matches!(it.description().client, Some(Speaks::Command(_) | Speaks::S3)));
+    let replaces = built_in(name).is_some_and(|it| {
+        matches!(it.description().client, Some(Protocol::Command(_) | Protocol::S3))
+    });
     assert!(replaces || !names().iter().any(|it| it == name), "there is a target `{name}` already");
     assert!(!target.ports().is_empty(), "the target `{name}` must have a port for clients");
     REGISTERED.write().unwrap_or_else(PoisonError::into_inner).push(Arc::new(target));
@@ -110,7 +111,7 @@ pub(crate) fn names() -> Vec<String> {
 }
 
 impl TargetLookup for ClusterSpec {
-    fn resolve_target(&self) -> Result<Arc<dyn Target>, Mistake> {
+    fn resolve_target(&self) -> Result<Arc<dyn Target>, ValidationError> {
         resolve(self.target.as_ref())
     }
 
@@ -124,7 +125,7 @@ impl TargetLookup for ClusterSpec {
 }
 
 /// Returns the target that a suite selects. The default is the bundled store.
-pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mistake> {
+pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, ValidationError> {
     let own = spec.map_or_else(|| Description::like(bundled::NAME), TargetSpec::description);
     if let Some(compose) = &own.compose {
         return Ok(Arc::new(ComposeTarget::new(compose, &own)?));
@@ -138,9 +139,9 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
             format!("there is no target `{name}`; there are {}", names().iter().join(", "));
         return Err(match spec {
             Some(TargetSpec::Described(_)) => {
-                Mistake::at(steps!["cluster", "target", "like"], message)
+                ValidationError::at(steps!["cluster", "target", "like"], message)
             }
-            _ => Mistake::at(steps!["cluster", "target"], message),
+            _ => ValidationError::at(steps!["cluster", "target"], message),
         });
     };
     let Description { program, build, actions, fail_on_log, .. } = own.clone();
@@ -148,7 +149,7 @@ pub(crate) fn resolve(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Mist
         let message = format!(
             "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
         );
-        return Err(Mistake::at(steps!["cluster", "target"], message));
+        return Err(ValidationError::at(steps!["cluster", "target"], message));
     }
     Ok(target)
 }
@@ -158,7 +159,7 @@ mod tests {
     use super::*;
     use crate::plan::suite::{Embedded, Suite};
 
-    fn parse(yaml: &str) -> Result<Arc<dyn Target>, Mistake> {
+    fn parse(yaml: &str) -> Result<Arc<dyn Target>, ValidationError> {
         let suite = Suite::parse("smoke", Embedded::named("smoke").unwrap().text).unwrap();
         let target = resolve(Some(&serde_yaml::from_str(yaml).unwrap()))?;
         target.validate(&suite).map(|()| target)
@@ -175,7 +176,7 @@ mod tests {
     #[test]
     fn a_variant_keeps_what_it_does_not_change() {
         let variant = parse("{ like: etcd, client: etcd-serializable }").unwrap();
-        assert_eq!(variant.protocol(), Some(Speaks::EtcdSerializable));
+        assert_eq!(variant.protocol(), Some(Protocol::EtcdSerializable));
         assert_eq!(variant.ports(), parse("etcd").unwrap().ports());
     }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::plan::suite::template_engine::{environment, is_beyond_limits, render};
 use crate::plan::suite::variables::TEMPLATE_NAMES;
-use crate::plan::suite::{Mistake, NODES_MAX, Places, Suite, steps};
+use crate::plan::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
 use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The directory `{{clients}}`, below that of a node.
@@ -180,14 +180,18 @@ impl Templates {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
-    pub(crate) fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn command(
+        &self,
+        field: &str,
+        words: &[String],
+    ) -> Result<Vec<String>, ValidationError> {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
-    pub(super) fn text(&self, field: &str, text: &str) -> Result<String, Mistake> {
+    pub(super) fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, &self.variables)).map_err(|error| {
-            Mistake::at(steps!["target", field], describe_error(self, text, &error))
+            ValidationError::at(steps!["target", field], describe_error(self, text, &error))
         })
     }
 }

@@ -9,7 +9,7 @@ use harness::api::Runner;
 use harness::plan::Plan;
 use harness::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use harness::targets::{Capability, Launch, NodeContext, ReplicaState, Target};
-use workloads::{BoxFuture, Driver, RegisterOptions, Speaks, Workload, WorkloadOptions};
+use workloads::{BoxFuture, Driver, Protocol, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -42,7 +42,7 @@ impl Target for Standalone {
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Speaks::Schism)
+        Arc::new(Protocol::Schism)
     }
 
     fn capabilities(&self) -> Vec<Capability> {

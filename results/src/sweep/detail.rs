@@ -3,7 +3,7 @@
 use checker::Verdict;
 
 use super::figures::{DASH, table};
-use super::{Cell, Expected, Promise, Samples, Staleness};
+use super::{Cell, Expected, PropertyVerdict, Samples, Staleness};
 use crate::chart::{Axis, Curve, curves};
 use crate::text::quantity::{self, percent};
 use crate::text::table::Table;
@@ -38,7 +38,7 @@ pub(super) fn property_table(cell: &Cell) -> Table {
     table(&["Property", "Runs", "Theory"], &[], rows.collect())
 }
 
-fn promise(promise: &Promise, runs: usize) -> Vec<String> {
+fn promise(promise: &PropertyVerdict, runs: usize) -> Vec<String> {
     let seen = match promise.verdict {
         Verdict::Invalid => format!("violated in {} of {runs}", promise.broken_runs),
         _ => promise.outcome().to_owned(),

@@ -4,7 +4,7 @@ use itertools::Itertools as _;
 
 use super::latency::{Latency, LatencyRow, latency_table};
 use super::served::{ServedRow, ServedTable, Tile};
-use super::{Cell, Heading, Promise, Samples, Share, Side, Sweep};
+use super::{Cell, Heading, PropertyVerdict, Samples, Share, Side, Sweep};
 use crate::text::display_name::sweep_fault;
 use crate::text::quantity::{count, counted, latency, microseconds, percent};
 use crate::text::table::Table;
@@ -34,7 +34,7 @@ impl Sweep {
     /// Returns the verdict of each row on each property under `fault`.
     pub(super) fn verdict_table(&self, fault: &Heading) -> Table {
         let properties = self.under(fault).flat_map(Cell::properties);
-        let labels = properties.map(Promise::label).unique().collect_vec();
+        let labels = properties.map(PropertyVerdict::label).unique().collect_vec();
         let rows = self.under(fault).map(|cell| {
             let verdicts = labels.iter().map(|&label| {
                 let property = cell.property(label);

@@ -5,7 +5,7 @@ use itertools::Itertools as _;
 
 use super::detail::Detail;
 use super::served::ServedTable;
-use super::{Cell, Heading, Promise, Samples, Share, Side, Sweep};
+use super::{Cell, Heading, PropertyVerdict, Samples, Share, Side, Sweep};
 use crate::chart::spectrum;
 use crate::text::quantity;
 use crate::text::table::Table;
@@ -49,7 +49,7 @@ impl<'s> FaultSection<'s> {
         let properties = sweep.under(fault).flat_map(Cell::properties);
         FaultSection {
             fault,
-            properties: properties.map(Promise::label).unique().collect(),
+            properties: properties.map(PropertyVerdict::label).unique().collect(),
             cells,
             served: sweep.served_table(fault),
             latencies: sweep.latency_tables(fault, false, samples),

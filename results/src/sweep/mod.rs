@@ -88,7 +88,7 @@ pub struct Cell {
     /// The run with the worst verdict, and among these the most anomalies.
     pub worst_run: String,
     /// The verdict on each promise.
-    pub promises: Vec<Promise>,
+    pub promises: Vec<PropertyVerdict>,
     /// What each group of clients experienced, in the order of [`Side`].
     pub clients: Vec<Clients>,
     /// How far reads were behind during the fault. `None` if no read could be measured.
@@ -108,7 +108,7 @@ pub struct Cell {
 
 /// The verdict on one promise over all runs of a cell.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Promise {
+pub struct PropertyVerdict {
     /// Name of its checker.
     pub name: String,
     /// Invalid if any run broke it; unknown if no run was conclusive.
@@ -240,7 +240,7 @@ impl Sweep {
 impl Cell {
     /// Describes what was answered without a fault, if that was too little to attribute failures to the fault.
     pub fn failing_baseline(&self) -> Option<String> {
-        self.promises.iter().find(|it| it.name == Promise::BASELINE)?;
+        self.promises.iter().find(|it| it.name == PropertyVerdict::BASELINE)?;
         let shares = self.on(Side::NoFault)?.operations().into_iter().filter(|it| it.1.due > 0);
         let mut shares =
             shares.map(|(name, it)| format!("{} of {name}s", percent(it.availability())));
@@ -248,13 +248,13 @@ impl Cell {
     }
 
     /// Returns the entries that summaries show. Missing evidence shows as unknown properties.
-    fn properties(&self) -> impl Iterator<Item = &Promise> {
+    fn properties(&self) -> impl Iterator<Item = &PropertyVerdict> {
         self.promises
             .iter()
-            .filter(|it| it.name != Promise::EVIDENCE || it.verdict == Verdict::Invalid)
+            .filter(|it| it.name != PropertyVerdict::EVIDENCE || it.verdict == Verdict::Invalid)
     }
 
-    fn property(&self, label: &str) -> Option<&Promise> {
+    fn property(&self, label: &str) -> Option<&PropertyVerdict> {
         self.promises.iter().find(|it| it.label() == label)
     }
 
@@ -273,7 +273,7 @@ impl Cell {
     }
 }
 
-impl Promise {
+impl PropertyVerdict {
     /// The name of the unknown entry that a cell has if [its baseline fails](Samples::baseline_fails).
     pub const BASELINE: &str = "baseline";
     /// The name of the entry that says whether the runs had the evidence that a valid run needs.

@@ -16,7 +16,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use checker::pbs::PartialQuorum;
-use checker::{Distribution, FaultWindow, Function, History, Operation, Promise};
+use checker::{Distribution, FaultWindow, Function, History, Operation, Property};
 use itertools::Itertools as _;
 
 use super::latency::Latency;
@@ -242,7 +242,7 @@ impl Samples {
         match checker.parse() {
             _ if !self.has_partition && !self.has_other_fault => true,
             // Other faults than partitions can also destroy what was written before them.
-            Ok(Promise::LostWrites | Promise::Resurrection | Promise::Convergence) => {
+            Ok(Property::LostWrites | Property::Resurrection | Property::Convergence) => {
                 self.has_other_fault || !writes.latencies.is_empty()
             }
             Ok(property) if !property.is_deadline() => reads.observations + writes.observations > 0,

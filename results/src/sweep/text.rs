@@ -4,7 +4,7 @@ use checker::Verdict;
 use itertools::Itertools as _;
 
 use super::detail::property_table;
-use super::{Cell, Expected, Promise, Samples, Side, Sweep};
+use super::{Cell, Expected, PropertyVerdict, Samples, Side, Sweep};
 use crate::report::markdown::fenced;
 use crate::text::display_name;
 use crate::text::markdown::escape;
@@ -107,7 +107,7 @@ impl Sweep {
         let mut notes: Vec<String> = surprises.into_iter().flatten().collect();
         let promises = self.cells.iter().flat_map(|cell| &cell.promises);
         let is_definite =
-            |it: &&Promise| !matches!(it.expected, None | Some(Expected::MayBreak(_)));
+            |it: &&PropertyVerdict| !matches!(it.expected, None | Some(Expected::MayBreak(_)));
         let predicted = promises.filter(is_definite).count();
         if notes.is_empty() && predicted > 0 {
             notes
@@ -172,10 +172,10 @@ impl Sweep {
     }
 
     /// Lists the properties that `is_meant` selects, if there are any.
-    fn listed(&self, title: &str, is_meant: fn(&Cell, &Promise) -> bool) -> Option<String> {
+    fn listed(&self, title: &str, is_meant: fn(&Cell, &PropertyVerdict) -> bool) -> Option<String> {
         let mut places = self.cells.iter().filter_map(|cell| {
             let meant = cell.properties().filter(|it| is_meant(cell, it));
-            let labels = meant.map(Promise::label).join(", ");
+            let labels = meant.map(PropertyVerdict::label).join(", ");
             (!labels.is_empty()).then(|| format!("{} ({labels})", self.cell_name(cell)))
         });
         let places = places.join("; ");
@@ -183,7 +183,7 @@ impl Sweep {
     }
 }
 
-impl Promise {
+impl PropertyVerdict {
     /// Returns the property in words. Some checkers are named after the anomaly that they find.
     pub(super) fn label(&self) -> &str {
         match self.name.as_str() {
@@ -203,7 +203,7 @@ impl Promise {
             Verdict::Valid if self.is_guaranteed() => "held",
             Verdict::Valid => "not violated in these runs",
             Verdict::Invalid => "violated",
-            Verdict::Unknown if self.name == Promise::BASELINE => "fails",
+            Verdict::Unknown if self.name == PropertyVerdict::BASELINE => "fails",
             Verdict::Unknown => "unknown",
         }
     }

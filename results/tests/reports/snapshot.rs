@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use checker::{
-    Anomaly, DependencyKind, Event, Finding, History, Outcome, Process, Promise, Terms, Value,
+    Anomaly, DependencyKind, Event, Finding, History, Outcome, Process, Property, Terms, Value,
     Verdict,
 };
 use itertools::Itertools as _;
@@ -50,7 +50,7 @@ fn check_scripts(names: &[u32], edit: impl Fn(Event) -> Event) -> Vec<Finding> {
         let history =
             History::from_events(history(&script).events().iter().cloned().map(&edit)).unwrap();
         let finding =
-            property.parse::<Promise>().unwrap().checker(&Terms::default()).check(&history);
+            property.parse::<Property>().unwrap().checker(&Terms::default()).check(&history);
         assert_eq!(finding.verdict, Verdict::Invalid, "{script}: {finding:?}");
         finding
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use checker::{History, Verdict};
 use itertools::Itertools as _;
-use results::sweep::{Cell, Expected, Heading, Promise, Proportion, Samples, Side, Sweep};
+use results::sweep::{Cell, Expected, Heading, PropertyVerdict, Proportion, Samples, Side, Sweep};
 use serde_json::{Value, json};
 
 /// Returns the samples of a run in which n3 is cut off from the 1st to the 3rd second.
@@ -111,7 +111,7 @@ fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
     ] {
         let mut sweep = sweep("row", "cut");
         let name = "stale-reads".to_owned();
-        sweep.cells[0].promises = vec![Promise {
+        sweep.cells[0].promises = vec![PropertyVerdict {
             name,
             verdict: Verdict::Valid,
             broken_runs: 0,
@@ -203,9 +203,13 @@ fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
     let cell = &mut sweep.cells[0];
     cell.clients = samples.clients();
     cell.staleness = None;
-    let name = Promise::BASELINE.to_owned();
-    cell.promises[1] =
-        Promise { name, verdict: Verdict::Unknown, expected: None, ..cell.promises[1].clone() };
+    let name = PropertyVerdict::BASELINE.to_owned();
+    cell.promises[1] = PropertyVerdict {
+        name,
+        verdict: Verdict::Unknown,
+        expected: None,
+        ..cell.promises[1].clone()
+    };
     let scratch = tempfile::tempdir().unwrap();
     sweep.write_with(scratch.path(), "Policy: lww.", &[samples]).unwrap();
     for file in ["report.html", "report.md"] {
@@ -231,7 +235,7 @@ fn sweep(row: &str, column: &str) -> Sweep {
         |name: &str| vec![Heading { name: name.to_owned(), about: "<script>".to_owned() }];
     let promise = |name: &str, verdict, expected| {
         let broken_runs = usize::from(verdict == Verdict::Invalid);
-        Promise {
+        PropertyVerdict {
             name: name.to_owned(),
             verdict,
             broken_runs,

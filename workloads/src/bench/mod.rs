@@ -19,4 +19,4 @@ pub use self::mix::{KeyDistribution, Kind, Mix};
 pub use self::operations::{Operation, Operations};
 pub use self::pipeline::{Pipeline, Request, Response};
 pub use self::records::{Records, ValueBytes};
-pub use self::servers::Protocol;
+pub use self::servers::BenchProtocol;

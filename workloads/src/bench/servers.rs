@@ -27,7 +27,7 @@ use super::{Pipeline, Response};
 use crate::etcd::{CallError, EtcdClient, Reads};
 use crate::foreign::postgres;
 use crate::promise::Datatype;
-use crate::{Client, Completion, Connector, Invocation, Login, RespStream, Speaks};
+use crate::{Client, Completion, Connector, Invocation, Login, Protocol, RespStream};
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS schism_bench (key bytea PRIMARY KEY, value bytea)";
 const GET: &str = "SELECT value FROM schism_bench WHERE key = $1";
@@ -37,7 +37,7 @@ const SCAN: &str = "SELECT value FROM schism_bench WHERE key >= $1 AND key < $2 
 
 /// The protocol of a benchmark.
 #[derive(Clone)]
-pub enum Protocol {
+pub enum BenchProtocol {
     /// RESP, for Redis and the bundled store.
     Resp,
     /// etcd, with this kind of reads.
@@ -55,22 +55,22 @@ pub enum Protocol {
     Siblings(Arc<BTreeMap<SocketAddr, Endpoint>>),
 }
 
-impl Protocol {
+impl BenchProtocol {
     /// Returns the protocol for a kind of client, or `None` if its server has no keys with values.
-    pub fn of(speaks: &Speaks) -> Option<Protocol> {
+    pub fn of(speaks: &Protocol) -> Option<BenchProtocol> {
         Some(match speaks {
-            Speaks::Schism | Speaks::Redis => Protocol::Resp,
-            Speaks::RedisWait => Protocol::RespWait,
-            Speaks::Etcd => Protocol::Etcd(Reads::Linearizable),
-            Speaks::EtcdSerializable => Protocol::Etcd(Reads::Serializable),
-            Speaks::Postgres => Protocol::Postgres,
-            other => Protocol::Registers(other.key_connector(Datatype::Register)?),
+            Protocol::Schism | Protocol::Redis => BenchProtocol::Resp,
+            Protocol::RedisWait => BenchProtocol::RespWait,
+            Protocol::Etcd => BenchProtocol::Etcd(Reads::Linearizable),
+            Protocol::EtcdSerializable => BenchProtocol::Etcd(Reads::Serializable),
+            Protocol::Postgres => BenchProtocol::Postgres,
+            other => BenchProtocol::Registers(other.key_connector(Datatype::Register)?),
         })
     }
 
     /// Creates what the server needs before it can store records.
     pub async fn prepare(&self, server: SocketAddr) -> io::Result<()> {
-        let Protocol::Postgres = self else { return Ok(()) };
+        let BenchProtocol::Postgres = self else { return Ok(()) };
         postgres::open(server, &Login::default())
             .await?
             .0
@@ -82,10 +82,10 @@ impl Protocol {
     /// Asks a Redis or PostgreSQL server whether it is a replica, which refuses writes.
     pub async fn is_replica(&self, server: SocketAddr) -> io::Result<bool> {
         let endpoint = match self {
-            Protocol::Postgres => {
+            BenchProtocol::Postgres => {
                 return Ok(!postgres::standing(server, &Login::default()).await?.leads);
             }
-            Protocol::RespAt(endpoints) => endpoints.get(&server).cloned(),
+            BenchProtocol::RespAt(endpoints) => endpoints.get(&server).cloned(),
             _ => None,
         };
         let mut stream = RespStream::connect_to(&endpoint.unwrap_or_else(|| server.into())).await?;
@@ -103,22 +103,24 @@ impl Protocol {
         timeout: Duration,
     ) -> io::Result<Box<dyn Pipeline>> {
         Ok(match self {
-            Protocol::Resp => Box::new(RespPipeline::open(&server.into()).await?),
-            Protocol::RespWait => Box::new(RespPipeline::open(&server.into()).await?.waiting()),
-            Protocol::RespAt(endpoints) => {
+            BenchProtocol::Resp => Box::new(RespPipeline::open(&server.into()).await?),
+            BenchProtocol::RespWait => {
+                Box::new(RespPipeline::open(&server.into()).await?.waiting())
+            }
+            BenchProtocol::RespAt(endpoints) => {
                 let endpoint = endpoints.get(&server).ok_or(io::ErrorKind::NotFound)?;
                 Box::new(RespPipeline::open(endpoint).await?)
             }
-            Protocol::Siblings(endpoints) => {
+            BenchProtocol::Siblings(endpoints) => {
                 let endpoint = endpoints.get(&server).cloned().unwrap_or_else(|| server.into());
                 Box::new(RespPipeline::open(&endpoint).await?.with_contexts())
             }
-            Protocol::Etcd(reads) => {
+            BenchProtocol::Etcd(reads) => {
                 let client = EtcdClient::connect(server).await.map_err(io::Error::other)?;
                 // Its channel reconnects by itself.
                 calls(move |call| call_etcd(client.clone(), reads, call), Box::new(|| false))
             }
-            Protocol::Postgres => {
+            BenchProtocol::Postgres => {
                 let (client, _) = postgres::open(server, &Login::default()).await?;
                 let prepared = tokio::try_join!(
                     client.prepare(GET),
@@ -132,7 +134,7 @@ impl Protocol {
                     Box::new(move || watched.0.is_closed()),
                 )
             }
-            Protocol::Registers(connector) => {
+            BenchProtocol::Registers(connector) => {
                 let client = Rc::new(Mutex::new(connector.connect(server, timeout).await?));
                 let watched = Rc::clone(&client);
                 let is_closed = move || watched.try_lock().is_ok_and(|it| !it.is_usable());

@@ -15,13 +15,13 @@ use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
 use crate::objects::fields;
-use crate::resp_client::{Answer, Protocol, Step, garbled, unknown};
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
+use crate::resp_client::{Answer, RespMapping, Step, garbled, unknown};
 
 #[derive(Clone)]
 pub(super) struct ObjectProtocol;
 
-impl Protocol for ObjectProtocol {
+impl RespMapping for ObjectProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,
@@ -43,7 +43,9 @@ impl Protocol for ObjectProtocol {
                     return Ok((Value::Bool(false), None));
                 }
                 let uncertain = |error| {
-                    Trouble::Refused(format!("UNCERTAIN acquired, but without a token: {error}"))
+                    RequestError::Refused(format!(
+                        "UNCERTAIN acquired, but without a token: {error}"
+                    ))
                 };
                 fencing_token(connection, key, owner).await.map_err(uncertain)?
             }
@@ -64,17 +66,17 @@ async fn fencing_token(
     connection: &mut Connection,
     key: &str,
     owner: &str,
-) -> Result<Value, Trouble> {
+) -> Result<Value, RequestError> {
     let token = request_integer(connection, &["INCR", &format!("{key}/token")]).await?;
     let is_held = read(connection, key).await?.is_some_and(|holder| holder == owner);
     if is_held {
         Ok(Value::Int(token))
     } else {
-        Err(Trouble::Refused("the lock was lost".to_owned()))
+        Err(RequestError::Refused("the lock was lost".to_owned()))
     }
 }
 
-async fn request_integer(connection: &mut Connection, words: &[&str]) -> Result<i64, Trouble> {
+async fn request_integer(connection: &mut Connection, words: &[&str]) -> Result<i64, RequestError> {
     match connection.request(words).await? {
         Reply::Integer(number) => Ok(number),
         other => Err(garbled(&other)),

@@ -6,15 +6,15 @@ use store::client::resp::Reply;
 use super::register::CENTURY;
 use crate::connection::Connection;
 use crate::generator::Invocation;
-use crate::resp_client::{Answer, Protocol, Step, read_replica, unknown};
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
+use crate::resp_client::{Answer, RespMapping, Step, read_replica, unknown};
 
 #[derive(Clone)]
 pub(super) struct PipelineProtocol {
     pub(super) expiry: bool,
 }
 
-impl Protocol for PipelineProtocol {
+impl RespMapping for PipelineProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,
@@ -38,7 +38,7 @@ impl Protocol for PipelineProtocol {
                 let replies = connection.pipeline(&requests).await?;
                 if let Some(Reply::Error(error)) = replies.first() {
                     // Later commands may have had an effect, so no error is definite.
-                    return Err(Trouble::Refused(format!("first command: {error}")).into());
+                    return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
                 let sound = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
                 let texts: Vec<String> = sound.map(text).collect();

@@ -17,8 +17,8 @@ use store::client::resp::Reply;
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
-use crate::resp_client::{Answer, Protocol, Step, garbled, read_replica, unknown};
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
+use crate::resp_client::{Answer, RespMapping, Step, garbled, read_replica, unknown};
 use crate::{ClientOptions, filler};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
@@ -41,7 +41,7 @@ impl RegisterProtocol {
     }
 }
 
-impl Protocol for RegisterProtocol {
+impl RespMapping for RegisterProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,
@@ -89,7 +89,10 @@ impl Protocol for RegisterProtocol {
     }
 }
 
-pub(super) async fn read(connection: &mut Connection, key: &str) -> Result<Option<Bytes>, Trouble> {
+pub(super) async fn read(
+    connection: &mut Connection,
+    key: &str,
+) -> Result<Option<Bytes>, RequestError> {
     match connection.request(&["GET", key]).await? {
         Reply::Nil => Ok(None),
         Reply::Bulk(text) => Ok(Some(text)),
@@ -98,7 +101,10 @@ pub(super) async fn read(connection: &mut Connection, key: &str) -> Result<Optio
 }
 
 /// Sends a `SET`, and returns whether its condition held.
-pub(super) async fn set_if(connection: &mut Connection, request: &[&str]) -> Result<bool, Trouble> {
+pub(super) async fn set_if(
+    connection: &mut Connection,
+    request: &[&str],
+) -> Result<bool, RequestError> {
     match connection.request(request).await? {
         Reply::Simple(text) if text == "OK" => Ok(true),
         Reply::Nil => Ok(false),
@@ -106,11 +112,11 @@ pub(super) async fn set_if(connection: &mut Connection, request: &[&str]) -> Res
     }
 }
 
-async fn set(connection: &mut Connection, request: &[&str]) -> Result<(), Trouble> {
+async fn set(connection: &mut Connection, request: &[&str]) -> Result<(), RequestError> {
     if set_if(connection, request).await? { Ok(()) } else { Err(garbled(&Reply::Nil)) }
 }
 
-async fn delete(connection: &mut Connection, request: &[&str]) -> Result<(), Trouble> {
+async fn delete(connection: &mut Connection, request: &[&str]) -> Result<(), RequestError> {
     match connection.request(request).await? {
         Reply::Integer(0 | 1) => Ok(()),
         other => Err(garbled(&other)),

@@ -15,7 +15,7 @@ use crate::connection::Connection;
 use crate::elements;
 use crate::generator::Invocation;
 use crate::resp_client::{
-    Answer, Protocol, Step, garbled, read_replica, read_siblings, union, unknown,
+    Answer, RespMapping, Step, garbled, read_replica, read_siblings, union, unknown,
 };
 use crate::set::Adds;
 
@@ -32,7 +32,7 @@ pub(super) struct SetProtocol {
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 
-impl Protocol for SetProtocol {
+impl RespMapping for SetProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,

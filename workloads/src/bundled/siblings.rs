@@ -20,12 +20,14 @@ use store::client::resp::Reply;
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
-use crate::resp_client::{Answer, Protocol, Step, garbled, read_replica, read_siblings, unknown};
+use crate::resp_client::{
+    Answer, RespMapping, Step, garbled, read_replica, read_siblings, unknown,
+};
 
 #[derive(Clone)]
 pub(super) struct MvRegisterProtocol;
 
-impl Protocol for MvRegisterProtocol {
+impl RespMapping for MvRegisterProtocol {
     async fn speak(
         &mut self,
         connection: &mut Connection,

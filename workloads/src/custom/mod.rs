@@ -23,7 +23,7 @@ use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError, refuse_unless};
 use crate::with_command::{SECONDS_DEFAULT, SECONDS_MAX};
 use crate::{
-    CheckerCommand, Generator, Invocation, OperationKind, Promise, Variation, Workload,
+    CheckerCommand, Generator, Invocation, KeyProperty, OperationKind, Variation, Workload,
     WorkloadOptions, json, promise,
 };
 
@@ -49,7 +49,7 @@ pub struct CustomOptions {
     /// The operations that clients send.
     operations: Vec<CustomOperation>,
     /// Built-in properties to check.
-    checkers: Vec<Promise>,
+    checkers: Vec<KeyProperty>,
     /// The model for `linearizability`, which `checkers` must list. By default it is inferred from the
     /// names of the operations.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -157,7 +157,7 @@ impl WorkloadOptions for CustomOptions {
         if let Some(model) = &self.model {
             let known = format!("one of {}", ModelName::ALL.map(ModelName::name).join(", "));
             refuse_unless(model.parse::<ModelName>().is_ok(), "model", &known, model)?;
-            let is_used = self.checkers.contains(&Promise::Linearizability);
+            let is_used = self.checkers.contains(&KeyProperty::Linearizability);
             refuse_unless(is_used, "model", "none unless `checkers` has linearizability", model)?;
         }
         if self.checkers.is_empty() {
@@ -238,15 +238,15 @@ impl Workload for CustomOptions {
         let terms = Terms { model, budget: budget.clone(), ..Terms::default() };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
         let has_cas = self.operations.iter().any(|it| it.name == Function::Cas.name());
-        let checker = |it: &Promise| -> Box<dyn Checker> {
+        let checker = |it: &KeyProperty| -> Box<dyn Checker> {
             let keyspace = self.keyspace.clone();
             let inner = match (it, model) {
-                (Promise::Linearizability, None | Some(ModelName::Register)) if has_cas => {
+                (KeyProperty::Linearizability, None | Some(ModelName::Register)) if has_cas => {
                     Box::new(CasChecker { keyspace, budget: budget.clone() })
                 }
                 _ => promise::checker(*it, &keyspace, replicas, &terms),
             };
-            let ignores_results = it.is_deadline() || *it == Promise::Service;
+            let ignores_results = it.is_deadline() || *it == KeyProperty::Service;
             if ignores_results {
                 inner
             } else {

@@ -5,7 +5,7 @@
 //! history; a wrong entry reports a correct server for an aborted read.
 
 use crate::etcd::CallError;
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
 
 /// The leading words of definite errors of Redis.
 ///
@@ -98,8 +98,10 @@ const S3: &[&str] = &[
 ];
 
 /// Whether an error of Redis is definite. *Requires* that it is no element of a reply to `EXEC`.
-pub(super) fn in_redis(error: &Trouble) -> bool {
-    let Trouble::Refused(text) = error else { return matches!(error, Trouble::Unsent(_)) };
+pub(super) fn in_redis(error: &RequestError) -> bool {
+    let RequestError::Refused(text) = error else {
+        return matches!(error, RequestError::Unsent(_));
+    };
     let mut rests = REDIS.iter().filter_map(|words| text.strip_prefix(words));
     rests.any(|rest| rest.is_empty() || rest.starts_with(' '))
 }

@@ -13,37 +13,39 @@ use super::redis_cluster::ClusterConnector;
 use super::s3::S3Connector;
 use super::transactions::TransactionConnector;
 use crate::etcd::Reads;
-use crate::{Connector, Datatype, Driver, Login, LoginDriver, Operations, Speaks, bundled};
+use crate::{Connector, Datatype, Driver, Login, LoginDriver, Operations, Protocol, bundled};
 
-impl Driver for Speaks {
+impl Driver for Protocol {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
         match (self, datatype) {
-            (Speaks::Schism, _) => bundled::supports(datatype, f),
-            (Speaks::Nats, Datatype::Log) => matches!(f.name(), "send" | "poll"),
+            (Protocol::Schism, _) => bundled::supports(datatype, f),
+            (Protocol::Nats, Datatype::Log) => matches!(f.name(), "send" | "poll"),
             (
-                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions,
+                Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions,
                 Datatype::Lock,
             ) => matches!(f.name(), "acquire" | "renew" | "release"),
             (
-                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions,
+                Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions,
                 Datatype::Watch,
             ) => matches!(f.name(), "write" | "delete" | "watch" | "read-at" | "compact"),
             (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
             // A transaction of Redis Cluster is limited to one hash slot.
-            (Speaks::RedisCluster | Speaks::S3, Datatype::Transactional) | (Speaks::Nats, _) => {
-                false
-            }
+            (Protocol::RedisCluster | Protocol::S3, Datatype::Transactional)
+            | (Protocol::Nats, _) => false,
             (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
             (_, Datatype::Transactional) if f.name() == "select" => {
-                matches!(self, Speaks::Postgres | Speaks::PostgresImpatient | Speaks::Command(_))
+                matches!(
+                    self,
+                    Protocol::Postgres | Protocol::PostgresImpatient | Protocol::Command(_)
+                )
             }
             (_, Datatype::Transactional) => matches!(f, Txn | Read | Transfer),
-            _ => matches!(self, Speaks::Command(_)),
+            _ => matches!(self, Protocol::Command(_)),
         }
     }
 
     fn is_direct(&self) -> bool {
-        !matches!(self, Speaks::Command(_))
+        !matches!(self, Protocol::Command(_))
     }
 
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
@@ -65,7 +67,7 @@ impl Driver for LoginDriver {
         let login = self.login.clone();
         if datatype == Datatype::Transactional {
             let command = match &self.protocol {
-                Speaks::Command(words) => {
+                Protocol::Command(words) => {
                     Some(CommandConnector::new(words, datatype, login.clone()))
                 }
                 _ => None,
@@ -86,27 +88,27 @@ impl Driver for LoginDriver {
         let postgres =
             |login, is_impatient| Arc::new(PostgresConnector { login, has_sets, is_impatient });
         match &self.protocol {
-            Speaks::Schism => bundled::connector(operations),
-            Speaks::Redis => Arc::new(RedisConnector { login, has_sets, waits: false }),
-            Speaks::RedisWait => Arc::new(RedisConnector { login, has_sets, waits: true }),
-            Speaks::RedisCluster => Arc::new(ClusterConnector { login, has_sets }),
-            Speaks::Nats => Arc::new(NatsConnector { login }),
-            Speaks::S3 => {
+            Protocol::Schism => bundled::connector(operations),
+            Protocol::Redis => Arc::new(RedisConnector { login, has_sets, waits: false }),
+            Protocol::RedisWait => Arc::new(RedisConnector { login, has_sets, waits: true }),
+            Protocol::RedisCluster => Arc::new(ClusterConnector { login, has_sets }),
+            Protocol::Nats => Arc::new(NatsConnector { login }),
+            Protocol::S3 => {
                 Arc::new(S3Connector { login, has_sets, long_values: options.long_values })
             }
-            Speaks::Etcd => etcd(login, Reads::Linearizable, 0),
-            Speaks::EtcdSerializable => etcd(login, Reads::Serializable, 0),
-            Speaks::EtcdTransactions => etcd(login, Reads::Linearizable, CONDITIONS),
-            Speaks::Postgres => postgres(login, false),
-            Speaks::PostgresImpatient => postgres(login, true),
-            Speaks::Command(words) => {
+            Protocol::Etcd => etcd(login, Reads::Linearizable, 0),
+            Protocol::EtcdSerializable => etcd(login, Reads::Serializable, 0),
+            Protocol::EtcdTransactions => etcd(login, Reads::Linearizable, CONDITIONS),
+            Protocol::Postgres => postgres(login, false),
+            Protocol::PostgresImpatient => postgres(login, true),
+            Protocol::Command(words) => {
                 Arc::new(CommandConnector::new(words, datatype, login).with_quorums(options))
             }
         }
     }
 }
 
-impl Speaks {
+impl Protocol {
     /// Returns the connector that reads and updates registers or sets, if these clients can.
     pub(crate) fn key_connector(&self, datatype: Datatype) -> Option<Arc<dyn Connector>> {
         let update = match datatype {

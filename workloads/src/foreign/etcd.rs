@@ -17,14 +17,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use checker::{Function, Value};
 
-use super::{Login, Standing, definite};
+use super::{Leadership, Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::generator::Invocation;
 use crate::objects::fields;
 use crate::promise::Datatype;
-use crate::trouble::unanswered;
+use crate::request_error::unanswered;
 
 /// Opens clients of etcd.
 pub(super) struct EtcdConnector {
@@ -164,7 +164,7 @@ impl KeyClient {
 }
 
 /// Returns whether a member leads, and the revision of its copy.
-pub(super) async fn standing(member: SocketAddr, login: &Login) -> std::io::Result<Standing> {
+pub(super) async fn standing(member: SocketAddr, login: &Login) -> std::io::Result<Leadership> {
     let asked = async {
         // A login is slow and needs a quorum, and only some releases demand one for this request.
         match EtcdClient::connect(member).await?.standing().await {
@@ -175,7 +175,7 @@ pub(super) async fn standing(member: SocketAddr, login: &Login) -> std::io::Resu
         }
     };
     let (leads, revision) = asked.await.map_err(std::io::Error::other)?;
-    Ok(Standing::at(leads, revision.cast_unsigned()))
+    Ok(Leadership::at(leads, revision.cast_unsigned()))
 }
 
 /// Returns once a member has applied all that the cluster had committed.

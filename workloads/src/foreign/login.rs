@@ -6,7 +6,7 @@ use std::{fmt, io};
 
 use tokio::net::TcpStream;
 
-use super::{Speaks, Standing, etcd, nats, postgres, redis, redis_cluster, s3};
+use super::{Leadership, Protocol, etcd, nats, postgres, redis, redis_cluster, s3};
 
 /// Follows an error that another login would avoid.
 pub(super) const LOGIN_HINT: &str = "check the target's `login`";
@@ -33,35 +33,35 @@ impl fmt::Debug for Login {
     }
 }
 
-/// The [`Driver`](crate::Driver) that [`Speaks::with_login`] returns.
+/// The [`Driver`](crate::Driver) that [`Protocol::with_login`] returns.
 #[derive(Clone, Debug)]
 pub struct LoginDriver {
-    pub(super) protocol: Speaks,
+    pub(super) protocol: Protocol,
     pub(super) login: Login,
 }
 
 impl LoginDriver {
-    /// Logs in for [`Speaks::standing`].
+    /// Logs in for [`Protocol::standing`].
     pub async fn standing(
         &self,
         server: SocketAddr,
         timeout: Duration,
-    ) -> io::Result<Option<Standing>> {
+    ) -> io::Result<Option<Leadership>> {
         let login = &self.login;
         let request = async {
             Ok(Some(match self.protocol {
-                Speaks::Redis | Speaks::RedisWait => {
+                Protocol::Redis | Protocol::RedisWait => {
                     redis::standing(server, login, timeout).await?
                 }
-                Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions => {
+                Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions => {
                     etcd::standing(server, login).await?
                 }
-                Speaks::RedisCluster => redis_cluster::standing(server, login, timeout).await?,
-                Speaks::Postgres | Speaks::PostgresImpatient => {
+                Protocol::RedisCluster => redis_cluster::standing(server, login, timeout).await?,
+                Protocol::Postgres | Protocol::PostgresImpatient => {
                     postgres::standing(server, login).await?
                 }
-                Speaks::Nats => nats::standing(server, login).await?,
-                Speaks::Schism | Speaks::Command(_) | Speaks::S3 => return Ok(None),
+                Protocol::Nats => nats::standing(server, login).await?,
+                Protocol::Schism | Protocol::Command(_) | Protocol::S3 => return Ok(None),
             }))
         };
         tokio::time::timeout(timeout, request).await?
@@ -72,61 +72,65 @@ impl LoginDriver {
         &self,
         server: SocketAddr,
         timeout: Duration,
-    ) -> io::Result<Option<Standing>> {
-        if !matches!(self.protocol, Speaks::Redis | Speaks::RedisWait) {
+    ) -> io::Result<Option<Leadership>> {
+        if !matches!(self.protocol, Protocol::Redis | Protocol::RedisWait) {
             return self.standing(server, timeout).await;
         }
         let request = redis::replication_info(server, &self.login, timeout);
         redis::parse_standing(&tokio::time::timeout(timeout, request).await??).map(Some)
     }
 
-    /// Logs in for [`Speaks::replica_standing`].
+    /// Logs in for [`Protocol::replica_standing`].
     pub async fn replica_standing(
         &self,
         server: SocketAddr,
         timeout: Duration,
-    ) -> io::Result<Option<Standing>> {
-        if self.protocol != Speaks::Nats {
+    ) -> io::Result<Option<Leadership>> {
+        if self.protocol != Protocol::Nats {
             return self.standing(server, timeout).await;
         }
         let request = nats::replica_standing(server, &self.login, timeout);
         tokio::time::timeout(timeout, request).await?.map(Some)
     }
 
-    /// Logs in for [`Speaks::greet`].
+    /// Logs in for [`Protocol::greet`].
     pub async fn greet(&self, server: SocketAddr) -> io::Result<()> {
         match self.protocol {
             // It accepts connections long before it answers.
-            Speaks::Postgres | Speaks::PostgresImpatient => {
+            Protocol::Postgres | Protocol::PostgresImpatient => {
                 postgres::standing(server, &self.login).await.map(drop)
             }
             _ => TcpStream::connect(server).await.map(drop),
         }
     }
 
-    /// Logs in for [`Speaks::is_up_to_date`].
+    /// Logs in for [`Protocol::is_up_to_date`].
     pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
         let request = etcd::read_index(server, &self.login);
-        matches!(self.protocol, Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions)
-            && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
+        matches!(
+            self.protocol,
+            Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions
+        ) && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
     }
 
-    /// Logs in for [`Speaks::prepare`].
+    /// Logs in for [`Protocol::prepare`].
     pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> io::Result<()> {
         match self.protocol {
-            Speaks::Nats => nats::prepare(server, &self.login, self.protocol.replicas(nodes)).await,
-            Speaks::Postgres | Speaks::PostgresImpatient => {
+            Protocol::Nats => {
+                nats::prepare(server, &self.login, self.protocol.replicas(nodes)).await
+            }
+            Protocol::Postgres | Protocol::PostgresImpatient => {
                 postgres::create_tables(server, &self.login).await
             }
-            Speaks::S3 => s3::prepare(server, &self.login).await,
+            Protocol::S3 => s3::prepare(server, &self.login).await,
             _ => Ok(()),
         }
     }
 
-    /// Logs in for [`Speaks::probe_cas`].
+    /// Logs in for [`Protocol::probe_cas`].
     pub async fn probe_cas(&self, server: SocketAddr) -> io::Result<Option<&'static str>> {
         match self.protocol {
-            Speaks::S3 => s3::probe_cas(server, &self.login).await,
+            Protocol::S3 => s3::probe_cas(server, &self.login).await,
             _ => Ok(None),
         }
     }

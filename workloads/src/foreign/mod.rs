@@ -1,7 +1,7 @@
 //! Clients for servers other than the bundled store.
 //!
 //! ```text
-//! Speaks (suite) + Operations (workload) -connector-> Connector -connect-> Client
+//! Protocol (suite) + Operations (workload) -connector-> Connector -connect-> Client
 //! ```
 //!
 //! Each speaks the protocol of its server, and has a table of definite errors in `definite.rs`.
@@ -37,7 +37,7 @@ const NOT_REPLICA: &str = "NOTREPLICA";
     rename_all = "kebab-case",
     expecting = "the name of a client, such as redis, or { command: [python3, client.py] }"
 )]
-pub enum Speaks {
+pub enum Protocol {
     /// The bundled store's own clients.
     #[default]
     Schism,
@@ -70,7 +70,7 @@ pub enum Speaks {
 
 /// What a server says of itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct Leadership {
     /// Whether it leads the others, or believes so.
     pub leads: bool,
     /// How far its copy has got. All replicas agree on it when they are at rest.
@@ -81,22 +81,22 @@ pub struct Standing {
     pub group: String,
 }
 
-impl Standing {
-    fn at(leads: bool, progress: u64) -> Standing {
+impl Leadership {
+    fn at(leads: bool, progress: u64) -> Leadership {
         let (progress, received) = (progress.to_string(), progress);
-        Standing { leads, progress, received, ..Standing::default() }
+        Leadership { leads, progress, received, ..Leadership::default() }
     }
 }
 
-impl Speaks {
+impl Protocol {
     /// Returns these clients with an account.
     pub fn with_login(&self, login: Login) -> LoginDriver {
         LoginDriver { protocol: self.clone(), login }
     }
 
-    /// Whether [`Speaks::standing`] can tell a server's role and progress.
+    /// Whether [`Protocol::standing`] can tell a server's role and progress.
     pub fn has_standing(&self) -> bool {
-        !matches!(self, Speaks::Schism | Speaks::Command(_) | Speaks::S3)
+        !matches!(self, Protocol::Schism | Protocol::Command(_) | Protocol::S3)
     }
 
     /// Returns what a server says of itself. `None` if its protocol does not tell.
@@ -104,24 +104,26 @@ impl Speaks {
         &self,
         server: SocketAddr,
         timeout: Duration,
-    ) -> std::io::Result<Option<Standing>> {
+    ) -> std::io::Result<Option<Leadership>> {
         self.with_login(Login::default()).standing(server, timeout).await
     }
 
     /// Returns a server's standing with the progress of its own replica. For NATS this takes more
-    /// requests than [`Speaks::standing`], which reports the leader's progress.
+    /// requests than [`Protocol::standing`], which reports the leader's progress.
     pub async fn replica_standing(
         &self,
         server: SocketAddr,
         timeout: Duration,
-    ) -> std::io::Result<Option<Standing>> {
+    ) -> std::io::Result<Option<Leadership>> {
         self.with_login(Login::default()).replica_standing(server, timeout).await
     }
 
     /// Returns the clients, these among them, that make other requests and are promised the same.
-    pub fn equivalents(&self) -> &'static [Speaks] {
+    pub fn equivalents(&self) -> &'static [Protocol] {
         match self {
-            Speaks::Etcd | Speaks::EtcdTransactions => &[Speaks::Etcd, Speaks::EtcdTransactions],
+            Protocol::Etcd | Protocol::EtcdTransactions => {
+                &[Protocol::Etcd, Protocol::EtcdTransactions]
+            }
             _ => &[],
         }
     }
@@ -130,8 +132,8 @@ impl Speaks {
     /// answer a final read or say that it is no replica.
     pub fn replicas(&self, nodes: usize) -> usize {
         match self {
-            Speaks::RedisCluster => 0,
-            Speaks::Nats => nodes.min(nats::REPLICAS_MAX),
+            Protocol::RedisCluster => 0,
+            Protocol::Nats => nodes.min(nats::REPLICAS_MAX),
             _ => nodes,
         }
     }
@@ -140,7 +142,10 @@ impl Speaks {
     pub fn needs_primary(&self) -> bool {
         matches!(
             self,
-            Speaks::Redis | Speaks::RedisWait | Speaks::Postgres | Speaks::PostgresImpatient
+            Protocol::Redis
+                | Protocol::RedisWait
+                | Protocol::Postgres
+                | Protocol::PostgresImpatient
         )
     }
 

@@ -33,10 +33,10 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Row};
 
 use super::login::LOGIN_HINT;
-use super::{Login, Standing, definite};
+use super::{Leadership, Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::generator::Invocation;
-use crate::trouble::{is_read, unanswered};
+use crate::request_error::{is_read, unanswered};
 
 const USER: &str = "schism";
 const DATABASE: &str = "postgres";
@@ -342,11 +342,11 @@ where
 }
 
 /// Returns whether a server is the primary, and how far its copy has got.
-pub(crate) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
+pub(crate) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Leadership> {
     ask_standing(&open(server, login).await?.0).await
 }
 
-async fn ask_standing(client: &tokio_postgres::Client) -> io::Result<Standing> {
+async fn ask_standing(client: &tokio_postgres::Client) -> io::Result<Leadership> {
     let asked = client.query_one(
         "SELECT pg_is_in_recovery(), \
          (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() \
@@ -359,5 +359,5 @@ async fn ask_standing(client: &tokio_postgres::Client) -> io::Result<Standing> {
     let progress = number(1);
     let received = progress.max(number(2));
     let leads = !row.get::<_, bool>(0);
-    Ok(Standing { received, ..Standing::at(leads, progress) })
+    Ok(Leadership { received, ..Leadership::at(leads, progress) })
 }

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use super::command::BrokenClient;
 use super::redis::{ask, field};
 use crate::connection::Connection;
-use crate::trouble::Trouble;
+use crate::request_error::RequestError;
 
 pub(super) struct Redirection<'a> {
     /// Whether it applies to one request only, which must follow `ASKING`.
@@ -21,8 +21,8 @@ pub(super) struct Redirection<'a> {
 }
 
 impl<'a> Redirection<'a> {
-    pub(super) fn parse(error: &'a Trouble) -> Option<Redirection<'a>> {
-        let Trouble::Refused(text) = error else { return None };
+    pub(super) fn parse(error: &'a RequestError) -> Option<Redirection<'a>> {
+        let RequestError::Refused(text) = error else { return None };
         let [kind @ ("MOVED" | "ASK"), slot, endpoint] = text.split(' ').collect::<Vec<_>>()[..]
         else {
             return None;
@@ -120,7 +120,7 @@ pub(super) async fn refuse_outside_address(
 /// For a client that follows no redirections: returns its failure if `error` is one, in a cluster of several shards.
 /// With one shard, the next server may be the primary.
 pub(super) async fn refuse_shards(
-    error: &Trouble,
+    error: &RequestError,
     connection: &mut Connection,
 ) -> Option<BrokenClient> {
     Redirection::parse(error)?;

@@ -22,13 +22,13 @@ use store::client::resp::Reply;
 use super::command::BrokenClient;
 use super::login::LOGIN_HINT;
 use super::redirection::refuse_shards;
-use super::{Login, Standing, definite};
+use super::{Leadership, Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
+use crate::request_error::{RequestError, is_read, unanswered};
 use crate::resp_client::{Answer, garbled};
-use crate::trouble::{Trouble, is_read, unanswered};
 
 /// The error of an operation that only the primary takes, if a replica was asked.
 pub(super) const REPLICA: &str = "READONLY it is a replica";
@@ -112,9 +112,9 @@ impl Client for RedisClient {
 }
 
 impl RedisClient {
-    async fn speak(&mut self, invocation: &Invocation) -> Result<Answer, Trouble> {
+    async fn speak(&mut self, invocation: &Invocation) -> Result<Answer, RequestError> {
         if !self.is_primary && invocation.f != Function::ReadReplica {
-            return Err(Trouble::Refused(REPLICA.to_owned()));
+            return Err(RequestError::Refused(REPLICA.to_owned()));
         }
         if invocation.f != Function::Read {
             let answer = carry_out(&mut self.connection, invocation, self.has_sets).await?;
@@ -122,14 +122,18 @@ impl RedisClient {
             if answer.0 == Value::Bool(false)
                 && !is_primary(&self.connection.request(&["ROLE"]).await?)
             {
-                return Err(Trouble::Refused(REPLICA.to_owned()));
+                return Err(RequestError::Refused(REPLICA.to_owned()));
             }
             return Ok(answer);
         }
         let requests = [read_request(&invocation.key, self.has_sets), vec!["ROLE".to_owned()]];
         let replies = self.connection.pipeline(&requests).await?;
         let answer = read_answer(&invocation.f, &replies[0])?;
-        if is_primary(&replies[1]) { Ok(answer) } else { Err(Trouble::Refused(REPLICA.to_owned())) }
+        if is_primary(&replies[1]) {
+            Ok(answer)
+        } else {
+            Err(RequestError::Refused(REPLICA.to_owned()))
+        }
     }
 
     /// Waits until a replica has what was written, if that is asked for. A write that no replica
@@ -160,8 +164,8 @@ pub(super) async fn open(
     login: &Login,
     timeout: Duration,
 ) -> std::io::Result<Connection> {
-    let failed = |error: Trouble| match error {
-        Trouble::Refused(text) => std::io::Error::other(format!("{text}; {LOGIN_HINT}")),
+    let failed = |error: RequestError| match error {
+        RequestError::Refused(text) => std::io::Error::other(format!("{text}; {LOGIN_HINT}")),
         other => std::io::Error::other(other.to_string()),
     };
     let mut connection = Connection::open(server, timeout).await?;
@@ -172,7 +176,7 @@ pub(super) async fn open(
         request.push(login.password.as_deref().unwrap_or_default());
         match connection.request(&request).await {
             // The official image ignores `REDIS_PASSWORD`, so a file may set a password that no server has.
-            Err(Trouble::Refused(text))
+            Err(RequestError::Refused(text))
                 if text.contains("without any password configured")
                     || text.contains("no password is set") => {}
             result => drop(result.map_err(failed)?),
@@ -189,7 +193,7 @@ pub(super) async fn carry_out(
     connection: &mut Connection,
     invocation: &Invocation,
     has_sets: bool,
-) -> Result<Answer, Trouble> {
+) -> Result<Answer, RequestError> {
     let Invocation { f, key, value } = invocation;
     if let Some([from, to]) = invocation.cas().map(|pair| pair.map(|it| it.to_string())) {
         return match connection.request(&["EVAL", CAS_SCRIPT, "1", key, &from, &to]).await? {
@@ -205,7 +209,7 @@ pub(super) async fn carry_out(
         (Function::Write, Value::Int(_)) => connection.request(&["SET", key, &number]).await?,
         (Function::Add, Value::Int(_)) => connection.request(&["SADD", key, &number]).await?,
         (Function::Delete, _) => connection.request(&["DEL", key]).await?,
-        _ => return Err(Trouble::Refused(format!("ERR unknown command {f}"))),
+        _ => return Err(RequestError::Refused(format!("ERR unknown command {f}"))),
     };
     match reply {
         Reply::Simple(_) | Reply::Integer(_) => Ok((value.clone(), None)),
@@ -219,9 +223,9 @@ pub(super) fn read_request(key: &str, has_sets: bool) -> Vec<String> {
 }
 
 /// Parses the reply to a [`read_request`] of the operation `f`.
-pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, Trouble> {
+pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, RequestError> {
     if let Reply::Error(text) = reply {
-        return Err(Trouble::Refused(text.clone()));
+        return Err(RequestError::Refused(text.clone()));
     }
     let value = read(reply).ok_or_else(|| garbled(reply))?;
     let version = (*f == Function::ReadReplica).then(|| value.to_string());
@@ -240,7 +244,7 @@ pub(super) async fn standing(
     server: SocketAddr,
     login: &Login,
     timeout: Duration,
-) -> std::io::Result<Standing> {
+) -> std::io::Result<Leadership> {
     let text = replication_info(server, login, timeout).await?;
     if field(&text, "master_link_status").is_some_and(|status| status != "up") {
         return Err(std::io::Error::other("it has no connection to its primary"));
@@ -256,11 +260,11 @@ pub(super) async fn replication_info(
     ask(&mut open(server, login, timeout).await?, &["INFO", "replication"]).await
 }
 
-pub(super) fn parse_standing(text: &str) -> std::io::Result<Standing> {
+pub(super) fn parse_standing(text: &str) -> std::io::Result<Leadership> {
     let field = |name: &str| field(text, name);
     let offset = field("master_repl_offset").and_then(|offset| offset.parse().ok());
     let offset = offset.ok_or_else(|| std::io::Error::other("INFO names no master_repl_offset"))?;
-    Ok(Standing::at(field("role") == Some("master"), offset))
+    Ok(Leadership::at(field("role") == Some("master"), offset))
 }
 
 /// Returns the text with which a server describes itself.

@@ -19,12 +19,12 @@ use super::redirection::{Redirection, refuse_outside_address};
 use super::redis::{
     ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
 };
-use super::{Login, NOT_REPLICA, Standing, definite};
+use super::{Leadership, Login, NOT_REPLICA, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
+use crate::request_error::{RequestError, unanswered};
 use crate::resp_client::{Answer, garbled};
-use crate::trouble::{Trouble, unanswered};
 
 /// How often a client follows a key to another server.
 const REDIRECTS_MAX: usize = 3;
@@ -80,7 +80,7 @@ impl Client for ClusterClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
             let answer = tokio::time::timeout(self.timeout, self.follow(invocation)).await;
-            match answer.unwrap_or(Err(Trouble::Timeout)) {
+            match answer.unwrap_or(Err(RequestError::Timeout)) {
                 Ok((value, version)) => Completion::Ok(value, version),
                 Err(trouble) => {
                     unanswered(&invocation.f, trouble.to_string(), definite::in_redis(&trouble))
@@ -104,7 +104,7 @@ impl Client for ClusterClient {
 
 impl ClusterClient {
     /// Carries out an operation where its key is.
-    async fn follow(&mut self, invocation: &Invocation) -> Result<Answer, Trouble> {
+    async fn follow(&mut self, invocation: &Invocation) -> Result<Answer, RequestError> {
         let key = &invocation.key;
         if invocation.f == Function::ReadReplica {
             let answer = self.ask(self.home, invocation, false).await;
@@ -124,7 +124,7 @@ impl ClusterClient {
             };
             let Some(redirection) = Redirection::parse(&trouble) else {
                 self.is_elsewhere = server == self.home && trouble.begins_with(&LOST);
-                if let (Trouble::Unsent(_), Some(previous)) = (&trouble, redirected_by)
+                if let (RequestError::Unsent(_), Some(previous)) = (&trouble, redirected_by)
                     && let Some(mut connection) = self.connections.remove(&previous)
                 {
                     self.broken = refuse_outside_address(server, previous, &mut connection).await;
@@ -137,7 +137,7 @@ impl ClusterClient {
             let Some(other) = self.locate(server, &redirection).await else { return Err(trouble) };
             server = other;
         }
-        Err(Trouble::Refused("MOVED again and again".to_owned()))
+        Err(RequestError::Refused("MOVED again and again".to_owned()))
     }
 
     async fn locate(
@@ -165,12 +165,12 @@ impl ClusterClient {
         server: SocketAddr,
         invocation: &Invocation,
         is_asking: bool,
-    ) -> Result<Answer, Trouble> {
+    ) -> Result<Answer, RequestError> {
         let mut connection = match self.connections.remove(&server) {
             Some(connection) => connection,
             None => open(server, &self.login, self.timeout)
                 .await
-                .map_err(|it| Trouble::Unsent(it.kind()))?,
+                .map_err(|it| RequestError::Unsent(it.kind()))?,
         };
         if is_asking {
             connection.request(&["ASKING"]).await?;
@@ -181,7 +181,7 @@ impl ClusterClient {
             }
             _ => carry_out(&mut connection, invocation, self.has_sets).await,
         };
-        if answer.as_ref().err().is_none_or(Trouble::can_continue) {
+        if answer.as_ref().err().is_none_or(RequestError::can_continue) {
             self.connections.insert(server, connection);
         }
         answer
@@ -193,7 +193,7 @@ async fn read_replica(
     connection: &mut Connection,
     key: &str,
     has_sets: bool,
-) -> Result<Answer, Trouble> {
+) -> Result<Answer, RequestError> {
     let requests = [vec!["READONLY".into()], read_request(key, has_sets), vec!["READWRITE".into()]];
     let replies = connection.pipeline(&requests).await?;
     let [Reply::Simple(_), reply, Reply::Simple(_)] = &replies[..] else {
@@ -201,7 +201,7 @@ async fn read_replica(
     };
     read_answer(&Function::ReadReplica, reply).map_err(|error| match Redirection::parse(&error) {
         Some(Redirection { is_ask: false, endpoint, .. }) => {
-            Trouble::Refused(format!("{NOT_REPLICA} the key's primary is {endpoint}"))
+            RequestError::Refused(format!("{NOT_REPLICA} the key's primary is {endpoint}"))
         }
         _ => error,
     })
@@ -213,7 +213,7 @@ pub(super) async fn standing(
     server: SocketAddr,
     login: &Login,
     timeout: Duration,
-) -> io::Result<Standing> {
+) -> io::Result<Leadership> {
     let mut connection = open(server, login, timeout).await?;
     let text = ask(&mut connection, &["CLUSTER", "INFO"]).await?;
     if field(&text, "cluster_state") != Some("ok") {
@@ -222,5 +222,5 @@ pub(super) async fn standing(
     let text = ask(&mut connection, &["INFO", "replication"]).await?;
     let primary =
         field(&text, "master_host").map_or_else(|| server.ip().to_string(), str::to_owned);
-    Ok(Standing { group: primary, ..standing_of_one(server, login, timeout).await? })
+    Ok(Leadership { group: primary, ..standing_of_one(server, login, timeout).await? })
 }

@@ -31,7 +31,7 @@ impl CounterOptions {
     fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
-        variation.is_searched = self.checkers.contains(&crate::Promise::Linearizability);
+        variation.is_searched = self.checkers.contains(&crate::KeyProperty::Linearizability);
     }
 }
 

@@ -18,10 +18,10 @@ pub use self::queue::QueueOptions;
 pub use self::unique_ids::UniqueIdsOptions;
 pub use self::watch::WatchOptions;
 use crate::activity::FullActivity;
-use crate::{Invocation, Promise, promise};
+use crate::{Invocation, KeyProperty, promise};
 
 /// Returns `activity`, and then the checker of each property.
-fn checkers(keyspace: &str, properties: &[Promise], terms: &Terms) -> Vec<Box<dyn Checker>> {
+fn checkers(keyspace: &str, properties: &[KeyProperty], terms: &Terms) -> Vec<Box<dyn Checker>> {
     let activity: Box<dyn Checker> = Box::new(FullActivity(keyspace.to_owned()));
     let checkers = properties.iter().map(|it| promise::checker(*it, keyspace, 0, terms));
     std::iter::once(activity).chain(checkers).collect()

@@ -40,7 +40,7 @@ struct FinalRead<'h> {
 
 impl Checker for LostWrites {
     fn name(&self) -> &'static str {
-        checker::Promise::LostWrites.name()
+        checker::Property::LostWrites.name()
     }
 
     fn awaited_data(&self) -> Option<AwaitedData> {

@@ -35,7 +35,7 @@ pub use self::options::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     WriteSkewOptions,
 };
-pub use self::promise::TransactionPromise;
+pub use self::promise::TransactionProperty;
 use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::promise::Datatype;
@@ -53,7 +53,7 @@ pub(crate) struct TransactionWorkload {
     isolation: Option<SqlIsolation>,
     replica_reads: bool,
     /// `None`: the default for the pattern and the isolation.
-    promises: Option<Vec<TransactionPromise>>,
+    promises: Option<Vec<TransactionProperty>>,
 }
 
 /// Which transactions a workload generates.
@@ -86,11 +86,11 @@ impl Pattern {
 }
 
 impl TransactionWorkload {
-    fn promises(&self) -> Vec<TransactionPromise> {
-        let level = TransactionPromise::of(self.isolation, self.replica_reads);
+    fn promises(&self) -> Vec<TransactionProperty> {
+        let level = TransactionProperty::of(self.isolation, self.replica_reads);
         self.promises.clone().unwrap_or_else(|| match self.pattern {
-            Pattern::Bank { .. } => vec![TransactionPromise::Bank],
-            Pattern::Random(_) => vec![level, TransactionPromise::LostWrites],
+            Pattern::Bank { .. } => vec![TransactionProperty::Bank],
+            Pattern::Random(_) => vec![level, TransactionProperty::LostWrites],
             Pattern::LongFork { .. } | Pattern::WriteSkew => vec![level],
         })
     }
@@ -171,7 +171,7 @@ impl Workload for TransactionWorkload {
         let reads_of = |(database, keys): (&str, BTreeSet<i64>)| match self.pattern {
             // Their anomalies are among concurrent transactions, and they write very many keys.
             Pattern::LongFork { .. } | Pattern::WriteSkew
-                if !self.promises().contains(&TransactionPromise::LostWrites) =>
+                if !self.promises().contains(&TransactionProperty::LostWrites) =>
             {
                 Vec::new()
             }
@@ -200,7 +200,7 @@ impl Workload for TransactionWorkload {
             Pattern::Random(_) if !self.pattern.has_lists() && !self.pattern.has_predicates() => {
                 "a register that falls back to an older value, unless the isolation level forbids it"
             }
-            _ if self.promises().contains(&TransactionPromise::LostWrites) => return Vec::new(),
+            _ if self.promises().contains(&TransactionProperty::LostWrites) => return Vec::new(),
             Pattern::Random(_) => {
                 "lost writes that the isolation level allows; add `lost-writes` to `checkers`"
             }

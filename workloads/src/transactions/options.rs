@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::micro_op::Action;
 use super::promise::NamedProperty;
 use super::random::{Mix, WRITES_PER_KEY_MAX};
-use super::{Accounts, Pattern, TransactionPromise, TransactionWorkload};
+use super::{Accounts, Pattern, TransactionProperty, TransactionWorkload};
 use crate::options::{self, OptionsError};
 use crate::{Variation, Workload, WorkloadOptions};
 
@@ -48,7 +48,7 @@ macro_rules! workload_options {
             pub replica_reads: bool,
             /// The properties to check. Absent: what follows from the other options.
             #[serde(skip_serializing_if = "Option::is_none")]
-            pub checkers: Option<Vec<TransactionPromise>>,
+            pub checkers: Option<Vec<TransactionProperty>>,
         }
 
         impl Default for $options {
@@ -282,11 +282,12 @@ impl TransactionWorkload {
         self.pattern.validate()?;
         let Some(promises) = &self.promises else { return Ok(()) };
         let datatype = if self.pattern.accounts().is_some() { "bank" } else { "transactions" };
-        let applies =
-            |property: &TransactionPromise| checker::Promise::from(*property).applies_to(datatype);
+        let applies = |property: &TransactionProperty| {
+            checker::Property::from(*property).applies_to(datatype)
+        };
         options::properties(
             promises,
-            &TransactionPromise::all().filter(applies).collect::<Vec<_>>(),
+            &TransactionProperty::all().filter(applies).collect::<Vec<_>>(),
         )
     }
 }

@@ -1,31 +1,31 @@
 //! The promises that a workload of transactions can be checked against, named like their checkers.
 
-use checker::{Bank, Budget, Checker, Isolation, Level, Overdrafts, Promise as Property, Terms};
+use checker::{Bank, Budget, Checker, Isolation, Level, Overdrafts, Property, Terms};
 use serde::{Deserialize, Serialize};
 
 use super::SqlIsolation;
 use super::lost_writes::LostWrites;
 use crate::promise;
 
-/// Defines [`TransactionPromise`] as the isolation levels and these rows of the table of properties.
+/// Defines [`TransactionProperty`] as the isolation levels and these rows of the table of properties.
 macro_rules! transaction_properties {
     ($($name:ident)*) => {
         /// A property of transactions. In YAML it has the name of its checker.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(into = "&str", try_from = "String")]
-        pub enum TransactionPromise {
+        pub enum TransactionProperty {
             /// Transactions satisfy this isolation level.
             Level(Level),
-            $(#[doc = concat!("See [`checker::Promise::", stringify!($name), "`].")] $name,)*
+            $(#[doc = concat!("See [`checker::Property::", stringify!($name), "`].")] $name,)*
         }
 
-        const NAMED: &[TransactionPromise] = &[$(TransactionPromise::$name),*];
+        const NAMED: &[TransactionProperty] = &[$(TransactionProperty::$name),*];
 
-        impl From<TransactionPromise> for Property {
-            fn from(property: TransactionPromise) -> Property {
+        impl From<TransactionProperty> for Property {
+            fn from(property: TransactionProperty) -> Property {
                 match property {
-                    TransactionPromise::Level(level) => Property::Isolation(level),
-                    $(TransactionPromise::$name => Property::$name,)*
+                    TransactionProperty::Level(level) => Property::Isolation(level),
+                    $(TransactionProperty::$name => Property::$name,)*
                 }
             }
         }
@@ -34,14 +34,14 @@ macro_rules! transaction_properties {
 
 transaction_properties! { Bank Liveness Uninterrupted LostWrites ConstantSum Service }
 
-impl TransactionPromise {
+impl TransactionProperty {
     /// Returns every promise.
-    pub(super) fn all() -> impl Iterator<Item = TransactionPromise> {
+    pub(super) fn all() -> impl Iterator<Item = TransactionProperty> {
         Level::all().map(Self::Level).chain(NAMED.iter().copied())
     }
 
     /// Returns what clients may expect who ask for `isolation`.
-    pub(super) fn of(isolation: Option<SqlIsolation>, replica_reads: bool) -> TransactionPromise {
+    pub(super) fn of(isolation: Option<SqlIsolation>, replica_reads: bool) -> TransactionProperty {
         Self::Level(match (isolation, replica_reads) {
             (Some(SqlIsolation::ReadCommitted), _) => Isolation::ReadCommitted.into(),
             // Replicas lag, and those of PostgreSQL refuse serializable transactions.
@@ -74,7 +74,7 @@ impl TransactionPromise {
     }
 }
 
-impl schemars::JsonSchema for TransactionPromise {
+impl schemars::JsonSchema for TransactionProperty {
     fn schema_name() -> std::borrow::Cow<'static, str> {
         "TransactionProperty".into()
     }
@@ -84,16 +84,16 @@ impl schemars::JsonSchema for TransactionPromise {
     }
 }
 
-impl From<TransactionPromise> for &'static str {
-    fn from(promise: TransactionPromise) -> &'static str {
+impl From<TransactionProperty> for &'static str {
+    fn from(promise: TransactionProperty) -> &'static str {
         promise.name()
     }
 }
 
-impl TryFrom<String> for TransactionPromise {
+impl TryFrom<String> for TransactionProperty {
     type Error = String;
 
-    fn try_from(name: String) -> Result<TransactionPromise, String> {
+    fn try_from(name: String) -> Result<TransactionProperty, String> {
         if let Some(nearest) = Level::suggest_nearest(&name) {
             return Err(nearest);
         }
@@ -114,7 +114,7 @@ impl TryFrom<String> for TransactionPromise {
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
 pub(super) struct NamedProperty {
-    pub(super) property: TransactionPromise,
+    pub(super) property: TransactionProperty,
     /// Whether the name means `property` only without predicate reads.
     pub(super) is_item_only: bool,
 }
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn the_enum_has_exactly_the_rows_for_transactions_and_banks() {
         for row in Property::all() {
-            let is_listed = TransactionPromise::all().any(|listed| row == listed.into());
+            let is_listed = TransactionProperty::all().any(|listed| row == listed.into());
             assert_eq!(
                 is_listed,
                 row.applies_to("transactions") || row.applies_to("bank"),
@@ -146,9 +146,9 @@ mod tests {
 
     #[test]
     fn a_promise_is_known_by_the_name_of_its_checker() {
-        for promise in TransactionPromise::all() {
+        for promise in TransactionProperty::all() {
             let name = promise.judge("k", 0, &Budget::default()).name();
-            assert_eq!(serde_yaml::from_str::<TransactionPromise>(name).unwrap(), promise);
+            assert_eq!(serde_yaml::from_str::<TransactionProperty>(name).unwrap(), promise);
             assert_eq!(serde_yaml::to_string(&promise).unwrap().trim(), name);
         }
     }

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use checker::{Function, Value};
 use workloads::{
-    Client, Completion, Connector, Invocation, MvRegisterOptions, RegisterOptions, SetOptions,
-    Speaks, WorkloadSpec,
+    Client, Completion, Connector, Invocation, MvRegisterOptions, Protocol, RegisterOptions,
+    SetOptions, WorkloadSpec,
 };
 
 use crate::fake::{Act, Fake, say};
@@ -30,7 +30,7 @@ fn mv_register() -> WorkloadSpec {
 }
 
 fn bundled_connector(spec: &WorkloadSpec) -> Arc<dyn Connector> {
-    workloads::connector(&*spec.build(), &Speaks::Schism, &[]).unwrap()
+    workloads::connector(&*spec.build(), &Protocol::Schism, &[]).unwrap()
 }
 
 async fn connect(spec: &WorkloadSpec, address: SocketAddr, timeout: Duration) -> Box<dyn Client> {

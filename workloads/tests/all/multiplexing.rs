@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::{Function, Value};
-use workloads::{Client, Completion, Invocation, Speaks};
+use workloads::{Client, Completion, Invocation, Protocol};
 
 use crate::registry::parse;
 
@@ -13,7 +13,8 @@ pub(crate) const LONG: Duration = Duration::from_mins(1);
 pub(crate) async fn connect(workload: &str, script: &str, timeout: Duration) -> Box<dyn Client> {
     let functions = r#"expect() { read -r line; case "$line" in *"$1"*) ;; *) echo "$line"; exit;; esac; }
         reply() { echo "{\"in_reply_to\":$1,\"type\":\"$2\"${3:+,}$3}"; }"#;
-    let driver = Speaks::Command(vec!["sh".into(), "-c".into(), format!("{functions}\n{script}")]);
+    let driver =
+        Protocol::Command(vec!["sh".into(), "-c".into(), format!("{functions}\n{script}")]);
     let connector = workloads::connector(&*parse(workload).unwrap().build(), &driver, &[]).unwrap();
     // The script never connects to it.
     connector.connect(([127, 0, 0, 1], 0).into(), timeout).await.unwrap()

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Function, Promise};
+use checker::{Budget, Checker, Function, Property};
 use serde_json::json;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::{
-    ChaCha8Rng, Generator, RegisterOptions, Speaks, Variation, Workload, WorkloadOptions,
+    ChaCha8Rng, Generator, Protocol, RegisterOptions, Variation, Workload, WorkloadOptions,
     WorkloadSpec, registry,
 };
 
@@ -88,7 +88,7 @@ fn every_workload_has_a_default_that_some_client_runs() {
         let spec = entry.default_spec().unwrap();
         let workload = spec.build();
         assert_eq!((workload.name(), workload.keyspace()), (entry.name(), spec.keyspace()));
-        let drivers = [Speaks::Schism, Speaks::Command(Vec::new())];
+        let drivers = [Protocol::Schism, Protocol::Command(Vec::new())];
         assert!(drivers.iter().any(|it| workloads::connector(&*workload, it, &[]).is_ok()));
     }
 }
@@ -96,7 +96,7 @@ fn every_workload_has_a_default_that_some_client_runs() {
 #[test]
 fn only_the_missing_operations_are_named() {
     let error = |workload: &dyn Workload| {
-        workloads::connector(workload, &Speaks::Etcd, &[]).err().unwrap().to_string()
+        workloads::connector(workload, &Protocol::Etcd, &[]).err().unwrap().to_string()
     };
     assert!(error(&*parse("pipeline:").unwrap().build()).contains("needs `pipeline` on registers"));
     assert!(error(&Locks::default()).contains("needs `acquire`, `release` as"));
@@ -105,7 +105,7 @@ fn only_the_missing_operations_are_named() {
 #[test]
 fn suites_take_the_properties_of_the_command_line() {
     // Runs mark no reads as final.
-    for property in Promise::all().filter(|it| *it != Promise::Eventual) {
+    for property in Property::all().filter(|it| *it != Property::Eventual) {
         let with = |it: &registry::Entry| {
             parse(&format!("{}: {{ checkers: [{property}, liveness] }}", it.name())).ok()
         };

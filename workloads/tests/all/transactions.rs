@@ -11,7 +11,7 @@ use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
 use serde_yaml::with::singleton_map;
-use workloads::{Client, Completion, Invocation, Speaks, Workload, WorkloadSpec};
+use workloads::{Client, Completion, Invocation, Protocol, Workload, WorkloadSpec};
 
 use crate::fake::{Act, Fake, say};
 
@@ -144,7 +144,7 @@ fn the_default_promise_follows_from_the_isolation() {
 
 #[test]
 fn servers_without_transactions_have_no_clients() {
-    for server in [Speaks::Schism, Speaks::Nats, Speaks::RedisCluster, Speaks::S3] {
+    for server in [Protocol::Schism, Protocol::Nats, Protocol::RedisCluster, Protocol::S3] {
         assert!(
             workloads::connector(&*workload("append: {}"), &server, &[]).is_err(),
             "{server:?}"
@@ -178,7 +178,7 @@ async fn redis(yaml: &str, role: &'static str, exec: Act) -> (Fake, Box<dyn Clie
         _ => say("+QUEUED\r\n"),
     })
     .await;
-    let connector = workloads::connector(&*workload(yaml), &Speaks::Redis, &[]).unwrap();
+    let connector = workloads::connector(&*workload(yaml), &Protocol::Redis, &[]).unwrap();
     let client = connector.connect(fake.address, PATIENCE).await.unwrap();
     (fake, client)
 }
@@ -244,7 +244,7 @@ async fn program(yaml: &str, expected: &str, reply: &str) -> Box<dyn Client> {
     let script = r#"read -r line; echo '{"type":"init_ok","in_reply_to":0}'
         read -r line; case "$line" in *"$0"*) echo "{\"in_reply_to\":1,$1}";; esac"#;
     let words = ["sh", "-c", script, expected, reply].map(str::to_owned).to_vec();
-    let connector = workloads::connector(&*workload(yaml), &Speaks::Command(words), &[]).unwrap();
+    let connector = workloads::connector(&*workload(yaml), &Protocol::Command(words), &[]).unwrap();
     // The program never connects to it.
     connector.connect(SocketAddr::from(([127, 0, 0, 1], 0)), PATIENCE).await.unwrap()
 }

@@ -18,7 +18,7 @@ use crate::histories::rounds::RecordedRound;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Status};
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::Judgement;
+use crate::verdict::tally::KeyResult;
 
 /// The kinds of rounds whose reads show what a key holds.
 const OF_KEYS: [RoundKind; 2] = [RoundKind::Local, RoundKind::Ordinary];
@@ -135,16 +135,16 @@ impl<'h> Decision<'h> {
 
     /// Returns the result for a key on which `decisions` show no violation. The first of them needs
     /// answers from this many `replicas`.
-    pub(crate) fn without_violation(decisions: &[Self], replicas: Option<usize>) -> Judgement {
+    pub(crate) fn without_violation(decisions: &[Self], replicas: Option<usize>) -> KeyResult {
         if decisions.iter().any(Decision::is_pending) {
             return Decision::not_due();
         }
-        decisions[0].copies.lack(replicas).map_or(Judgement::Kept, Judgement::Open)
+        decisions[0].copies.lack(replicas).map_or(KeyResult::Kept, KeyResult::Open)
     }
 
-    pub(crate) fn not_due() -> Judgement {
+    pub(crate) fn not_due() -> KeyResult {
         let why = "its final reads ended before a missing update was due";
-        Judgement::Open(Reason::FinalReadsCutShort.because(why))
+        KeyResult::Open(Reason::FinalReadsCutShort.because(why))
     }
 }
 

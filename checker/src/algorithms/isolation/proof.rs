@@ -22,7 +22,7 @@ pub(super) type Pair = (Txn, Txn);
 
 /// Why one version of a key is older than another.
 #[derive(Clone, Debug)]
-pub(super) enum Ground {
+pub(super) enum OrderReason {
     Known(Basis),
     /// Their writers have this dependency.
     Implied(Box<Fact>),
@@ -39,7 +39,7 @@ pub(super) struct Fact {
     pub(super) read: Option<Access>,
     /// The value of the older version, and for `ww` and `rw` that of the newer one.
     pub(super) values: [Datum; 2],
-    pub(super) ground: Option<Ground>,
+    pub(super) ground: Option<OrderReason>,
 }
 
 impl Fact {
@@ -50,8 +50,9 @@ impl Fact {
 
 /// Returns the commit orders that `cycle` assumes.
 pub(super) fn assumptions(cycle: &[Fact]) -> BTreeSet<Pair> {
-    let assumed =
-        |fact: &Fact| if let Some(Ground::Assumed(pair)) = fact.ground { Some(pair) } else { None };
+    let assumed = |fact: &Fact| {
+        if let Some(OrderReason::Assumed(pair)) = fact.ground { Some(pair) } else { None }
+    };
     cycle.iter().filter_map(assumed).collect()
 }
 
@@ -158,9 +159,9 @@ impl Prover {
             self.spend(100)?;
             let Some(to) = new.writer.filter(|_| old.writer != new.writer) else { continue };
             let (ground, facts) = match (basis(older, newer), old.writer) {
-                (Some(basis), _) => (Ground::Known(basis), &mut self.facts),
+                (Some(basis), _) => (OrderReason::Known(basis), &mut self.facts),
                 (None, Some(from)) if basis(newer, older).is_none() => {
-                    (Ground::Assumed((from, to)), self.open.entry((from, to)).or_default())
+                    (OrderReason::Assumed((from, to)), self.open.entry((from, to)).or_default())
                 }
                 (None, _) => continue,
             };
@@ -189,8 +190,10 @@ impl Prover {
             self.open.remove(&(second, first));
             for mut fact in self.open.remove(&(first, second)).unwrap_or_default() {
                 fact.link.edge.order = cause.link.edge.order;
-                self.facts
-                    .push(Fact { ground: Some(Ground::Implied(Box::new(cause.clone()))), ..fact });
+                self.facts.push(Fact {
+                    ground: Some(OrderReason::Implied(Box::new(cause.clone()))),
+                    ..fact
+                });
             }
         }
     }

@@ -8,8 +8,8 @@ use crate::history::History;
 use crate::ledger::{Ledger, OfKey};
 use crate::model::{FailedCas, ModelName, Taken};
 use crate::operation::Operation;
-use crate::properties::Promise;
-use crate::verdict::tally::Judgement;
+use crate::properties::Property;
+use crate::verdict::tally::KeyResult;
 
 impl Linearizability {
     /// Returns a certificate with a claim for each key: a valid order, or the operations that show
@@ -22,7 +22,7 @@ impl Linearizability {
         let claims: Vec<certificate::OfKey> =
             keys.map(|(of, model)| self.claim(ledger, of, model)).collect();
         Certificate {
-            promise: Promise::Linearizability,
+            promise: Property::Linearizability,
             operations: ledger.entries().len(),
             keys: claims,
             ..Certificate::default()
@@ -32,21 +32,21 @@ impl Linearizability {
     fn claim(&self, ledger: &Ledger, of: &OfKey, taken: Taken) -> certificate::OfKey {
         let ruling = self.judge(ledger, &of.entries, taken, true);
         let line = |number: u32| ledger.entry(number).invoked as usize + 1;
-        let is_broken = matches!(ruling.judgement, Judgement::Broken(_));
+        let is_broken = matches!(ruling.judgement, KeyResult::Broken(_));
         let model = self.kind(taken, is_broken);
         let initial = ledger.value(ledger.initial(of.key));
         let key = of.key.map(|key| ledger.words().str(key).to_owned());
         let entry = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
         match (ruling.judgement, ruling.order) {
-            (Judgement::Kept, Some(order)) => {
+            (KeyResult::Kept, Some(order)) => {
                 entry(Claim::Valid { order: order.into_iter().map(line).collect() })
             }
-            (Judgement::Kept, None) => {
+            (KeyResult::Kept, None) => {
                 let why = "the search for the certificate's order exceeded its budget".to_owned();
                 entry(Claim::Unknown { why })
             }
-            (Judgement::Open(why), _) => entry(Claim::Unknown { why: why.detail }),
-            (Judgement::Broken(mut anomalies), _) => {
+            (KeyResult::Open(why), _) => entry(Claim::Unknown { why: why.detail }),
+            (KeyResult::Broken(mut anomalies), _) => {
                 let anomaly = anomalies.swap_remove(0);
                 let all: Vec<Operation> =
                     of.entries.iter().map(|number| ledger.operation(*number)).collect();

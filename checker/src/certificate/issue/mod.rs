@@ -9,12 +9,12 @@ use crate::algorithms::orders::causes_first;
 use crate::checkers::{Guess, Sequential, UnknownInitial};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::properties::Promise;
+use crate::properties::Property;
 use crate::properties::terms::Terms;
 
-impl Promise {
+impl Property {
     /// Returns a certificate that proves the verdict on `history`, or `None` if the promise is not
-    /// [certified](Promise::is_certified).
+    /// [certified](Property::is_certified).
     pub fn certificate(self, history: &History, terms: &Terms) -> Option<Certificate> {
         let certificate = self.certificate_of(history, terms)?;
         if !terms.is_initial_unknown || !certificate.accuses() {
@@ -32,15 +32,15 @@ impl Promise {
     fn certificate_of(self, history: &History, terms: &Terms) -> Option<Certificate> {
         let all = Keyspace::all;
         let order = || match self {
-            Promise::Causal | Promise::Sessions => causes_first(history.ledger()),
+            Property::Causal | Property::Sessions => causes_first(history.ledger()),
             _ => Vec::new(),
         };
         match self {
-            Promise::Linearizability => Some(terms.linearizability(all()).certificate(history)),
-            Promise::Sequential => {
+            Property::Linearizability => Some(terms.linearizability(all()).certificate(history)),
+            Property::Sequential => {
                 Some(Sequential::new(all()).within(terms.budget.clone()).certificate(history))
             }
-            Promise::Isolation(level) => {
+            Property::Isolation(level) => {
                 Some(terms.transactions(all(), level).certificate(history))
             }
             _ if self.is_certified() => {

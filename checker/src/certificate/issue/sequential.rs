@@ -6,7 +6,7 @@ use crate::checkers::Sequential;
 use crate::finding::Anomaly;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 impl Sequential {
     /// Returns a certificate with a claim for each key of `history` by itself.
@@ -39,7 +39,7 @@ impl Sequential {
             let of = certificate::OfKey { key, model: Some(Kind::Register), initial, claim };
             checked(Time::Session, &all, of)
         });
-        let (promise, keys) = (Promise::Sequential, keys.collect());
+        let (promise, keys) = (Property::Sequential, keys.collect());
         Certificate { promise, operations: ledger.entries().len(), keys, ..Certificate::default() }
     }
 }

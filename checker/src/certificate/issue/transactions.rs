@@ -3,7 +3,7 @@
 use crate::certificate::{Certificate, Kind};
 use crate::checkers::Transactions;
 use crate::history::History;
-use crate::properties::Promise;
+use crate::properties::Property;
 
 impl Transactions {
     /// Returns a certificate that proves the verdict. *Requires* that all keys are checked.
@@ -11,7 +11,7 @@ impl Transactions {
         let analysis = self.analyse(history);
         let finding = self.finding(&analysis);
         let execution = || analysis.ok()?.execution(self.level, &self.budget);
-        let promise = Promise::Isolation(self.level);
+        let promise = Property::Isolation(self.level);
         let mut certificate =
             Certificate::unverified(promise, history, finding, || execution().unwrap_or_default());
         certificate.keys[0].model = (!self.is_initial_unknown).then_some(Kind::Register);

@@ -10,7 +10,7 @@
 //!
 //! Source: Bouajjani, Enea, Guerraoui and Hamza, "On Verifying Causal Consistency", POPL 2017.
 
-use crate::algorithms::orders::patterns::{Causal as Promise, bad_patterns};
+use crate::algorithms::orders::patterns::{Causal as Guarantee, bad_patterns};
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::ruling::Ruling;
 use crate::finding::{Checker, Finding};
@@ -21,21 +21,21 @@ use crate::search::Budget;
 /// Checks that no process sees an effect without its causes.
 pub struct Causal {
     keyspace: Keyspace,
-    promise: Promise,
+    promise: Guarantee,
     budget: Budget,
 }
 
 impl Causal {
     /// Checks the keys of `keyspace` together, as one store of registers.
     pub fn new(keyspace: impl Into<Keyspace>) -> Causal {
-        let promise = Promise::Consistency;
+        let promise = Guarantee::Consistency;
         Causal { keyspace: keyspace.into(), promise, budget: Budget::default() }
     }
 
     /// Also requires that all sessions agree on one order of the writes.
     #[must_use]
     pub fn convergent(self) -> Causal {
-        Causal { promise: Promise::Convergence, ..self }
+        Causal { promise: Guarantee::Convergence, ..self }
     }
 
     /// Sets the budget for the vector clocks.
@@ -48,16 +48,16 @@ impl Causal {
 impl Checker for Causal {
     fn name(&self) -> &'static str {
         match self.promise {
-            Promise::Consistency => "causal consistency",
-            Promise::Convergence => "causal convergence",
+            Guarantee::Consistency => "causal consistency",
+            Guarantee::Convergence => "causal convergence",
         }
     }
 
     fn check(&self, history: &History) -> Finding {
         let registers = Registers::of(history.ledger(), &self.keyspace);
         let good = match self.promise {
-            Promise::Consistency => "causally consistent",
-            Promise::Convergence => "causally convergent",
+            Guarantee::Consistency => "causally consistent",
+            Guarantee::Convergence => "causally convergent",
         };
         let mut ruling = Ruling::of(&registers);
         match bad_patterns(&registers, self.promise, &self.budget) {

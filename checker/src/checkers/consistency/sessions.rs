@@ -15,7 +15,7 @@
 use crate::algorithms::orders::patterns::thin_air_reads;
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::ruling::Ruling;
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::sessions::versions;
 use crate::finding::{Checker, Finding};
 use crate::history::History;
@@ -25,7 +25,7 @@ use crate::search::Budget;
 /// Checks the session guarantees.
 pub struct Sessions {
     keyspace: Keyspace,
-    promises: Vec<Promise>,
+    promises: Vec<SessionGuarantee>,
     is_real_time: bool,
     budget: Budget,
 }
@@ -35,7 +35,7 @@ impl Sessions {
     pub fn new(keyspace: impl Into<Keyspace>) -> Sessions {
         Sessions {
             keyspace: keyspace.into(),
-            promises: Promise::ALL.to_vec(),
+            promises: SessionGuarantee::ALL.to_vec(),
             is_real_time: false,
             budget: Budget::default(),
         }
@@ -43,8 +43,8 @@ impl Sessions {
 
     /// Checks only the guarantees in `promises`.
     #[must_use]
-    pub fn promising(self, promises: &[Promise]) -> Sessions {
-        let asked = Promise::ALL.into_iter().filter(|promise| promises.contains(promise));
+    pub fn promising(self, promises: &[SessionGuarantee]) -> Sessions {
+        let asked = SessionGuarantee::ALL.into_iter().filter(|promise| promises.contains(promise));
         Sessions { promises: asked.collect(), ..self }
     }
 
@@ -75,7 +75,7 @@ impl Checker for Sessions {
             Ok(anomalies) => ruling.broken(anomalies),
             Err(halted) => ruling.open(halted.undecided()),
         }
-        let names: Vec<String> = self.promises.iter().map(Promise::to_string).collect();
+        let names: Vec<String> = self.promises.iter().map(SessionGuarantee::to_string).collect();
         // The anomalies name what is violated. A list of all guarantees would accuse the others too.
         let good = if ruling.is_broken() {
             "consistent with the session guarantees".to_owned()

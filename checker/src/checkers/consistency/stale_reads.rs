@@ -30,7 +30,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger};
 use crate::model::FailedCas;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 use crate::zones::{self, Zoned};
 
 /// Checks that reads see what had been acknowledged before they began.
@@ -68,12 +68,12 @@ impl Checker for StaleReads {
                     stale.extend(found);
                     let anomalies: Vec<Anomaly> = unsourced.into_iter().chain(first).collect();
                     if anomalies.is_empty() {
-                        Judgement::Kept
+                        KeyResult::Kept
                     } else {
-                        Judgement::Broken(anomalies)
+                        KeyResult::Broken(anomalies)
                     }
                 },
-                Judgement::Open,
+                KeyResult::Open,
             );
             judged.push((key.name().to_owned(), asked, judgement));
             reads += sights.len();

@@ -27,7 +27,7 @@ use crate::model::FailedCas;
 use crate::operation::Operation;
 use crate::pbs::PartialQuorum;
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 use crate::zones::Unfit;
 use crate::zones::{Lag, Lags, Zoned, judge, lags};
 
@@ -142,15 +142,15 @@ impl Staleness {
         distribution
     }
 
-    fn judge(&self, ledger: &Ledger, lags: &Lags) -> Judgement {
-        let Some(bound) = self.bound else { return Judgement::Kept };
+    fn judge(&self, ledger: &Ledger, lags: &Lags) -> KeyResult {
+        let Some(bound) = self.bound else { return KeyResult::Kept };
         let late = u64::try_from(bound.late.as_nanos()).unwrap_or(u64::MAX);
         let is_over = |lag: &&Lag| lag.versions > bound.versions || lag.late > late;
         let over = lags.behind.iter().filter(is_over);
         // The worst read, and the first of equals.
         let worst = over.rev().max_by_key(|lag| (lag.versions, lag.late));
-        worst.map_or(Judgement::Kept, |worst| {
-            Judgement::Broken(vec![anomaly(ledger, worst, &bound)])
+        worst.map_or(KeyResult::Kept, |worst| {
+            KeyResult::Broken(vec![anomaly(ledger, worst, &bound)])
         })
     }
 }
@@ -180,10 +180,10 @@ impl Checker for Staleness {
                     self.judge(ledger, lags)
                 }
                 Err(unfit @ Unfit::Repeated { .. }) => {
-                    Judgement::Open(Reason::AmbiguousWriter.because(unfit.to_string()))
+                    KeyResult::Open(Reason::AmbiguousWriter.because(unfit.to_string()))
                 }
                 Err(unfit) => {
-                    Judgement::Open(Reason::UnsupportedOperation.because(unfit.to_string()))
+                    KeyResult::Open(Reason::UnsupportedOperation.because(unfit.to_string()))
                 }
             };
             atomic += usize::from(is_atomic);

@@ -24,7 +24,7 @@ use crate::notes::RoundKind;
 use crate::operation::Operation;
 use crate::verdict::obligation::Obligation;
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// The first word of the version of a copy that its client did not read, but inferred from an answer
 /// for the whole cluster. Such copies can show a loss, but not that replicas agree.
@@ -55,22 +55,22 @@ impl Convergence {
         obligations(&Key::all(history, &self.keyspace), |key| Equality::Values.decide(key))
     }
 
-    fn judge(&self, key: &Key<'_>, decision: &Decision<'_>) -> Judgement {
+    fn judge(&self, key: &Key<'_>, decision: &Decision<'_>) -> KeyResult {
         if decision.is_pending() {
             return Decision::not_due();
         }
         let copies = &decision.copies;
         match (divergence(copies, key.was_deleted()), copies.lack(self.replicas)) {
-            (Some(_), _) if are_disturbed(&copies.held, key) => Judgement::Open(
+            (Some(_), _) if are_disturbed(&copies.held, key) => KeyResult::Open(
                 Reason::NoFinalRead
                     .because("its copies differ, but it was updated while they were read"),
             ),
-            (Some(anomaly), _) => Judgement::Broken(vec![anomaly]),
-            (None, Some(lack)) => Judgement::Open(lack),
-            (None, None) if copies.held.iter().any(is_inferred) => Judgement::Open(
+            (Some(anomaly), _) => KeyResult::Broken(vec![anomaly]),
+            (None, Some(lack)) => KeyResult::Open(lack),
+            (None, None) if copies.held.iter().any(is_inferred) => KeyResult::Open(
                 Reason::NoLocalReads.because("its replicas were not read individually"),
             ),
-            (None, None) => Judgement::Kept,
+            (None, None) => KeyResult::Kept,
         }
     }
 }
@@ -100,7 +100,7 @@ impl Checker for Convergence {
             let decision = decision.unwrap_or_else(|| Decision::by_last_reads(&key));
             has_compared |= decision.copies.held.len() > 1;
             let judgement = self.judge(&key, &decision);
-            if let (Some(healed), Judgement::Kept) = (healed, &judgement) {
+            if let (Some(healed), KeyResult::Kept) = (healed, &judgement) {
                 let took = Agreement::of(&key).map(|agreement| agreement.took(&key, healed));
                 latest = latest.max(took.map(|took| (took, key.name())));
             }

@@ -24,7 +24,7 @@ use crate::histories::prose::{LabelledOperations, count, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::Datum;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// Checks that siblings are pairwise concurrent.
 pub struct FalseSiblings {
@@ -83,9 +83,9 @@ impl Checker for FalseSiblings {
     }
 }
 
-fn judge(key: &Key<'_>, sum: &mut Sum) -> Judgement {
+fn judge(key: &Key<'_>, sum: &mut Sum) -> KeyResult {
     if let Some(why) = Usage::Siblings.unknown(key) {
-        return Judgement::Open(why);
+        return KeyResult::Open(why);
     }
     let origins = Origins::of(key);
     let sights = key.acts().filter(Act::is_sight).chain(Copies::of(key).held);
@@ -99,7 +99,7 @@ fn judge(key: &Key<'_>, sum: &mut Sum) -> Judgement {
             first = Some(pair);
         }
     }
-    first.map_or(Judgement::Kept, |pair| Judgement::Broken(vec![explain(&pair)]))
+    first.map_or(KeyResult::Kept, |pair| KeyResult::Broken(vec![explain(&pair)]))
 }
 
 /// Returns the first value in `read` that is shown beside one whose writer had read it.

@@ -31,7 +31,7 @@ use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Status};
 use crate::verdict::reason::Undecided;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// Checks that acknowledged writes survived.
 pub struct LostWrites {
@@ -111,7 +111,7 @@ impl Checker for LostWrites {
             let copies = Copies::of(&key);
             let updates = key.acts().filter(Act::is_update).count();
             let judgement = self.judge(&key, &mut sums);
-            let is_broken = matches!(judgement, Judgement::Broken(_));
+            let is_broken = matches!(judgement, KeyResult::Broken(_));
             if updates > 0 || copies.were_asked() || is_broken {
                 judged.push((key.name().to_owned(), updates, judgement));
             }
@@ -133,10 +133,10 @@ struct Sums {
 }
 
 impl LostWrites {
-    fn judge(&self, key: &Key<'_>, sums: &mut Sums) -> Judgement {
+    fn judge(&self, key: &Key<'_>, sums: &mut Sums) -> KeyResult {
         let updates = match Updates::of(key) {
             Ok(updates) => updates,
-            Err(why) => return Judgement::Open(why),
+            Err(why) => return KeyResult::Open(why),
         };
         let origins = Origins::of(key);
         let mut decisions = Decision::all(key, |read| updates.are_missed_by(read));
@@ -159,7 +159,7 @@ impl LostWrites {
         if found.is_empty() {
             return Decision::without_violation(&decisions, self.replicas);
         }
-        Judgement::Broken(if self.reports_each_replica { found } else { first_of_each_name(found) })
+        KeyResult::Broken(if self.reports_each_replica { found } else { first_of_each_name(found) })
     }
 }
 

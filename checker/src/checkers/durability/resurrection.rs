@@ -23,7 +23,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::Obligation;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// Checks that deleted values do not come back.
 pub struct Resurrection {
@@ -98,16 +98,16 @@ impl Resurrection {
         key: &Key<'_>,
         decisions: &[Decision<'_>],
         returns: &[Return<'_>],
-    ) -> Judgement {
+    ) -> KeyResult {
         if let Some(why) = Usage::of(key).unknown(key) {
-            return Judgement::Open(why);
+            return KeyResult::Open(why);
         }
         if let Some(first) = returns.first() {
-            return Judgement::Broken(vec![explain(first)]);
+            return KeyResult::Broken(vec![explain(first)]);
         }
         if self.replicas.is_none() && !decisions[0].copies.were_asked() {
             // No replica reads were promised, so the reads of clients are the only evidence.
-            return Judgement::Kept;
+            return KeyResult::Kept;
         }
         Decision::without_violation(decisions, self.replicas)
     }

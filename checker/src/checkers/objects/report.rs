@@ -9,7 +9,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
 use crate::verdict::reason::{Reason, Undecided};
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// An error is the reason why a key is unknown, unless it has an anomaly.
 pub(crate) type Decided<T = ()> = Result<T, Undecided>;
@@ -22,7 +22,7 @@ pub(crate) struct Report<'h> {
     final_phase: Option<u64>,
     /// The first anomaly of each kind on the current key.
     anomalies: Vec<Anomaly>,
-    keys: Vec<(String, usize, Judgement)>,
+    keys: Vec<(String, usize, KeyResult)>,
     counts: BTreeMap<&'static str, usize>,
 }
 
@@ -115,9 +115,9 @@ impl<'h> Report<'h> {
             anomaly.key = (!key.is_empty()).then(|| key.to_owned());
         }
         let result = match decided {
-            _ if !anomalies.is_empty() => Judgement::Broken(anomalies),
-            Ok(()) => Judgement::Kept,
-            Err(why) => Judgement::Open(why),
+            _ if !anomalies.is_empty() => KeyResult::Broken(anomalies),
+            Ok(()) => KeyResult::Kept,
+            Err(why) => KeyResult::Open(why),
         };
         self.keys.push((key.to_owned(), operations, result));
     }

@@ -42,12 +42,12 @@ use super::starvation::starved;
 /// Checks which sides of a partition answer their clients.
 pub struct Availability {
     keyspace: Keyspace,
-    promise: Promise,
+    promise: Guarantee,
     replicas: Option<usize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Promise {
+enum Guarantee {
     /// The side with a majority of the replicas answers, and the others refuse.
     Majority,
     /// Every side answers.
@@ -57,12 +57,12 @@ enum Promise {
 impl Availability {
     /// Checks for `keyspace` that the side with a majority answers, and no other.
     pub fn majority(keyspace: impl Into<Keyspace>) -> Availability {
-        Availability { keyspace: keyspace.into(), promise: Promise::Majority, replicas: None }
+        Availability { keyspace: keyspace.into(), promise: Guarantee::Majority, replicas: None }
     }
 
     /// Checks for `keyspace` that every side answers.
     pub fn total(keyspace: impl Into<Keyspace>) -> Availability {
-        Availability { keyspace: keyspace.into(), promise: Promise::Total, replicas: None }
+        Availability { keyspace: keyspace.into(), promise: Guarantee::Total, replicas: None }
     }
 
     /// Sets how many replicas each key has. A key of which fewer are known is not checked, because
@@ -75,7 +75,7 @@ impl Availability {
     /// Returns whether `side` must answer or refuse requests for a key with these replicas; `None`
     /// if that is not known.
     fn duty(&self, side: &[String], copies: &Copies<'_>) -> Option<Duty> {
-        if self.promise == Promise::Total {
+        if self.promise == Guarantee::Total {
             return Some(Duty::Answer);
         }
         if copies.lack(self.replicas).is_some() {
@@ -94,22 +94,22 @@ impl Availability {
         let places = 0..cut.sides.len();
         let refused = places.clone().any(|place| enough(place, Duty::Refuse));
         let any = |place: usize| enough(place, Duty::Answer) || enough(place, Duty::Refuse);
-        places.into_iter().all(any) && (refused || self.promise == Promise::Total)
+        places.into_iter().all(any) && (refused || self.promise == Guarantee::Total)
     }
 }
 
 impl Checker for Availability {
     fn name(&self) -> &'static str {
         match self.promise {
-            Promise::Majority => "majority-availability",
-            Promise::Total => "total-availability",
+            Guarantee::Majority => "majority-availability",
+            Guarantee::Total => "total-availability",
         }
     }
 
     fn check(&self, history: &History) -> Finding {
         let keys = Key::all(history, &self.keyspace);
         let mut cuts = Cut::all(history);
-        if self.promise == Promise::Majority {
+        if self.promise == Guarantee::Majority {
             let reconfigured = last_reconfiguration(history);
             cuts.retain(|cut| cut.began_after(reconfigured));
         }

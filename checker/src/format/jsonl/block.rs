@@ -32,17 +32,17 @@ pub(in crate::format) struct Parsed {
     /// For each empty line, how many events come before it.
     empty: Vec<u32>,
     /// The error on the line after the last event, if there is one.
-    pub(super) mistake: Option<Mistake>,
+    pub(super) mistake: Option<LineError>,
 }
 
 /// An invalid line, with its number within the block.
-pub(super) struct Mistake {
+pub(super) struct LineError {
     error: HistoryError,
     /// Whether the line is only truncated, as the last line of a file may be.
     pub(super) is_cut: bool,
 }
 
-impl Mistake {
+impl LineError {
     /// Returns the error with its line number increased by `lines`.
     pub(super) fn below(self, lines: usize) -> HistoryError {
         let mut error = self.error;
@@ -137,7 +137,7 @@ fn slow(
     words: &mut Words,
     interner: &mut EventInterner,
     is_strict: bool,
-) -> Result<Option<ParsedLine>, Mistake> {
+) -> Result<Option<ParsedLine>, LineError> {
     let is_whole = text.ends_with(b"\n");
     // An error after the end of the line would have no column.
     let blanks = text.iter().rev().take_while(|byte| is_blank(**byte)).count();
@@ -157,7 +157,7 @@ fn slow(
         return Ok(Some(ParsedLine::Nemesis(Box::new(event))));
     };
     let order =
-        |message: String| Mistake { error: HistoryError::Order { line, message }, is_cut: false };
+        |message: String| LineError { error: HistoryError::Order { line, message }, is_cut: false };
     let many = || order("a history may have at most 65 536 operation names".to_owned());
     let f = interner.function(event.f.name().as_bytes()).ok_or_else(many)?;
     Line::of(process, &event, f, words).map(|line| Some(ParsedLine::Client(line))).map_err(order)
@@ -231,9 +231,9 @@ pub fn event(text: &[u8], line: usize) -> serde_json::Result<Event> {
     Ok(Event { time, process, kind, f, key, value, node, version, error, waited })
 }
 
-fn mistake(line: usize, text: &[u8], is_whole: bool, error: &serde_json::Error) -> Mistake {
+fn mistake(line: usize, text: &[u8], is_whole: bool, error: &serde_json::Error) -> LineError {
     if error.is_eof() && !is_whole {
-        return Mistake { error: HistoryError::Truncated { line }, is_cut: true };
+        return LineError { error: HistoryError::Truncated { line }, is_cut: true };
     }
     let (column, message) = match std::str::from_utf8(text) {
         Err(wrong) => (wrong.valid_up_to() + 1, NOT_UTF8.to_owned()),
@@ -241,7 +241,7 @@ fn mistake(line: usize, text: &[u8], is_whole: bool, error: &serde_json::Error) 
         Ok(_) => (error.column().max(1), without_place(error)),
     };
     let is_cut = error.is_eof();
-    Mistake { error: HistoryError::Syntax { line, column, message }, is_cut }
+    LineError { error: HistoryError::Syntax { line, column, message }, is_cut }
 }
 
 /// Returns the error for a line that is no JSON object.

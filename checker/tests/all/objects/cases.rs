@@ -1,6 +1,6 @@
 //! Small histories with the names of their anomalies, and inputs that the simulators do not produce.
 
-use checker::{Finding, History, Options, Promise, Terms, Verdict};
+use checker::{Finding, History, Options, Property, Terms, Verdict};
 
 /// Parses operations separated by `;`: `PROCESS F ARGUMENT > OUTCOME RESULT`. An invocation may stand alone,
 /// and be completed by `PROCESS F > OUTCOME RESULT`. Events are 10 ms apart.
@@ -31,7 +31,7 @@ pub(super) fn outcome(findings: &[Finding]) -> String {
 }
 
 /// Checks `prefix` followed by each line of `cases`: `EXPECTED = OPERATIONS`. `None` infers the property.
-pub(super) fn assert_cases(property: Option<Promise>, prefix: &str, cases: &str) {
+pub(super) fn assert_cases(property: Option<Property>, prefix: &str, cases: &str) {
     for (expected, operations) in cases.lines().map(|it| it.split_once('=').unwrap()) {
         let (history, terms) = (history(&format!("{prefix}{operations}")), Terms::default());
         let checkers = property
@@ -44,7 +44,7 @@ pub(super) fn assert_cases(property: Option<Promise>, prefix: &str, cases: &str)
 #[test]
 fn a_log_is_checked_against_the_offsets_that_polls_ask_for() {
     assert_cases(
-        Some(Promise::Log),
+        Some(Property::Log),
         "0 send 1 > ok 10; 0 send 2 > ok 20;",
         "valid = 1 poll 0 > ok []; 1 poll 11 > ok [[20 2]]; 1 poll 0 > ok [[10 1]]
         valid = 0 send 3 > info 3; 1 poll 0 > ok [[10 1] [20 2]]; 1 poll 21 FINAL > ok []
@@ -140,7 +140,7 @@ fn the_consumers_of_a_kafka_history_continue_where_they_left_off() {
 #[test]
 fn a_queue_may_lose_only_what_indeterminate_dequeues_explain() {
     assert_cases(
-        Some(Promise::AtLeastOnce),
+        Some(Property::AtLeastOnce),
         "0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > fail 3; 0 enqueue 4 > info 4;",
         "valid = 1 dequeue nil > ok nil; 1 drain nil > ok [2 1 1 4]
         unknown = 1 dequeue nil > ok nil
@@ -168,7 +168,7 @@ fn a_queue_may_lose_only_what_indeterminate_dequeues_explain() {
 fn duplicates_and_order_are_separate_properties_of_a_queue() {
     let prefix = "1 enqueue 3; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 1 enqueue > ok 3;";
     assert_cases(
-        Some(Promise::AtMostOnce),
+        Some(Property::AtMostOnce),
         prefix,
         "valid = 1 dequeue nil > ok 2; 1 dequeue nil > ok 1
         unknown = 0 enqueue 2 > ok 2; 1 drain nil > ok [2 2]
@@ -177,7 +177,7 @@ fn duplicates_and_order_are_separate_properties_of_a_queue() {
         double dequeue = 1 dequeue nil > ok 2; 1 dequeue nil > ok 2",
     );
     assert_cases(
-        Some(Promise::Fifo),
+        Some(Property::Fifo),
         prefix,
         "valid = 1 dequeue nil > ok 1; 1 dequeue nil > ok 2; 1 dequeue nil > ok 1; 1 dequeue nil > ok 3
         valid = 2 dequeue nil; 1 dequeue nil > ok 2; 2 dequeue > ok 1
@@ -198,7 +198,7 @@ fn duplicates_and_order_are_separate_properties_of_a_queue() {
 #[test]
 fn a_counter_stays_within_its_possible_sums() {
     assert_cases(
-        Some(Promise::Counter),
+        Some(Property::Counter),
         "0 add 11 > ok 11; 0 add -1 > ok -1; 0 add 50 > fail 50; 0 add -2 > info -2; 1 add 3;",
         "valid = 2 read nil > ok 13; 2 read nil; 1 add > ok 3; 2 read > ok 8
         unknown = 2 read nil > fail nil
@@ -252,7 +252,7 @@ fn a_lock_changes_hands_only_after_a_release_or_the_end_of_its_lease() {
     let exclusion = "lock held twice = WAIT; 1 acquire B > ok 6; 0 release A > ok false
         valid = WAIT; 1 acquire B > ok 6
         valid = 0 renew A > ok false; 1 acquire B > ok 6; 0 release A > ok false";
-    assert_cases(Some(Promise::MutualExclusion), &prefix, &expand(exclusion));
+    assert_cases(Some(Property::MutualExclusion), &prefix, &expand(exclusion));
 }
 
 #[test]
@@ -326,7 +326,7 @@ fn watches_and_historical_reads_agree_with_the_revisions_of_updates() {
 #[test]
 fn a_value_is_not_lost_while_a_node_refuses_the_drain() {
     assert_cases(
-        Some(Promise::AtLeastOnce),
+        Some(Property::AtLeastOnce),
         "0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 1 dequeue nil FINAL :node 1 > ok nil;",
         "unknown = 2 dequeue nil FINAL :node 2 > fail nil
         unknown = 2 dequeue nil FINAL :node 2 > info nil
@@ -339,7 +339,10 @@ fn a_value_is_not_lost_while_a_node_refuses_the_drain() {
 fn a_watch_with_an_initial_value_is_unknown() {
     let history =
         history("1 watch {:revision 1} > ok [[1 0]]").starting_with(&checker::Value::Int(0));
-    assert_eq!(Promise::Watch.checker(&Terms::default()).check(&history).verdict, Verdict::Unknown);
+    assert_eq!(
+        Property::Watch.checker(&Terms::default()).check(&history).verdict,
+        Verdict::Unknown
+    );
 }
 
 #[test]
@@ -373,7 +376,7 @@ fn overlapping_leases_show_a_renewal_only_if_the_proof_needs_it() {
         let text = format!("{start}; 1 acquire > ok 2; 1 renew B > ok true");
         let text =
             text.replace('A', "{:owner 1 :lease_ms 900}").replace('B', "{:owner 2 :lease_ms 5}");
-        let finding = Promise::Leases.checker(&Terms::default()).check(&history(&text));
+        let finding = Property::Leases.checker(&Terms::default()).check(&history(&text));
         finding.anomalies[0].witness.iter().map(|it| it.f.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(counterexample("0 acquire A > ok 1; 1 acquire B"), ["acquire", "acquire"]);
@@ -398,23 +401,23 @@ fn the_default_property_fits_logs_brokers_and_counters() {
 
 #[test]
 fn the_summary_counts_what_was_excused() {
-    let summary = |property: Promise, text: &str| {
+    let summary = |property: Property, text: &str| {
         let terms = Terms { allows_unpolled: true, ..Terms::default() };
         property.checker(&terms).check(&history(text)).summary
     };
     let queue = "5 dequeue nil > info nil; 6 dequeue nil > info nil; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3";
     let summaries = [
-        summary(Promise::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [1 2 2]")),
-        summary(Promise::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [3]")),
-        summary(Promise::Fifo, &format!("{queue}; 0 dequeue nil > ok 2; 0 dequeue nil > ok 1")),
-        summary(Promise::Counter, "0 add 1 > info 1; 1 read nil > ok 0; 1 read nil > ok 1"),
-        summary(Promise::Log, "0 send 1 > ok 0; 0 send 2 > ok 1; 0 poll 0 > ok [[0 1]]"),
+        summary(Property::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [1 2 2]")),
+        summary(Property::AtLeastOnce, &format!("{queue}; 0 drain nil > ok [3]")),
+        summary(Property::Fifo, &format!("{queue}; 0 dequeue nil > ok 2; 0 dequeue nil > ok 1")),
+        summary(Property::Counter, "0 add 1 > info 1; 1 read nil > ok 0; 1 read nil > ok 1"),
+        summary(Property::Log, "0 send 1 > ok 0; 0 send 2 > ok 1; 0 poll 0 > ok [[0 1]]"),
         summary(
-            Promise::Leases,
+            Property::Leases,
             "0 acquire {:owner 1 :lease_ms 900} > ok 1; 0 release {:owner 1} > info nil; 1 acquire {:owner 2 :lease_ms 900} > ok 2",
         ),
         summary(
-            Promise::Watch,
+            Property::Watch,
             "0 write 1 > ok 1; 0 watch {:revision 1} > ok [[1 1]]; 0 delete nil > info nil; 1 read-at 2 > ok nil",
         ),
     ];
@@ -441,9 +444,9 @@ fn a_linearizable_queue_can_give_its_values_to_dequeues_that_timed_out_earlier()
          1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil",
     );
     let terms = Terms { model: Some(checker::model::ModelName::FifoQueue), ..Terms::default() };
-    let verdict = |property: Promise| property.checker(&terms).check(&history).verdict;
-    assert_eq!(verdict(Promise::Linearizability), Verdict::Valid);
-    assert_eq!(verdict(Promise::AtLeastOnce), Verdict::Unknown);
+    let verdict = |property: Property| property.checker(&terms).check(&history).verdict;
+    assert_eq!(verdict(Property::Linearizability), Verdict::Valid);
+    assert_eq!(verdict(Property::AtLeastOnce), Verdict::Unknown);
 }
 
 #[test]
@@ -456,7 +459,7 @@ fn json_has_the_fields_of_kafka_events_too() {
         {"time":6,"process":0,"type":"ok","f":"poll","value":[["poll",{}]]}
         "#;
     let read = |text: &str| History::read(text.replace("  ", "").as_bytes(), &Options::default());
-    let finding = Promise::Log.checker(&Terms::default()).check(&read(text).unwrap());
+    let finding = Property::Log.checker(&Terms::default()).check(&read(text).unwrap());
     assert_eq!(outcome(&[finding]), "lost record");
     assert!(read(&text.replace(r#""final?":true"#, r#""final?":"true""#)).is_err());
 }

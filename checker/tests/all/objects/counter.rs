@@ -1,6 +1,6 @@
 //! A counter, and oracles that try every subset or order of its adds.
 
-use checker::{Budget, Promise, Terms, Verdict};
+use checker::{Budget, Property, Terms, Verdict};
 
 use super::Spec;
 use super::orders::{final_states, only_if, subsets};
@@ -132,7 +132,7 @@ fn counter_matches_its_oracle_and_simulator() {
                 && earlier.all(|earlier| keeps_observed_adds(ops, earlier, read))
         })
     };
-    Spec::<Counter> { property: Promise::Counter, allowed: ALLOWED, defects: DEFECTS, oracle }
+    Spec::<Counter> { property: Property::Counter, allowed: ALLOWED, defects: DEFECTS, oracle }
         .test();
 }
 
@@ -154,7 +154,7 @@ fn converges(ops: &[Op<Call>]) -> bool {
 #[test]
 fn eventual_matches_its_oracle_and_simulator() {
     let allowed = &["subtracts", "has fractions", "lags"];
-    Spec::<Counter> { property: Promise::Eventual, allowed, defects: DEFECTS, oracle: converges }
+    Spec::<Counter> { property: Property::Eventual, allowed, defects: DEFECTS, oracle: converges }
         .test();
 }
 
@@ -195,7 +195,7 @@ fn is_linearizable(ops: &[Op<Call>]) -> bool {
 #[test]
 fn the_totals_of_adds_match_their_oracle_and_simulator() {
     Spec::<Counter> {
-        property: Promise::Linearizability,
+        property: Property::Linearizability,
         allowed: &["subtracts", "returns new values", "returns old values"],
         defects: &["loses adds", "returns stale totals"],
         oracle: is_linearizable,
@@ -205,7 +205,7 @@ fn the_totals_of_adds_match_their_oracle_and_simulator() {
 
 #[test]
 fn correct_totals_satisfy_the_weaker_properties() {
-    for (property, extra) in [(Promise::Counter, "has fractions"), (Promise::Eventual, "lags")] {
+    for (property, extra) in [(Property::Counter, "has fractions"), (Property::Eventual, "lags")] {
         for seed in test_size::sample(0..1000) {
             let allowed = ["subtracts", "returns new values", "returns old values", extra];
             let ops = simulate::<Counter>(&mut World::new(seed, &allowed), 40);

@@ -1,6 +1,6 @@
 //! Tests the watches of etcd's robustness reports, by damaging a correct one in each possible way.
 
-use checker::{History, Options, Promise, Terms};
+use checker::{History, Options, Property, Terms};
 use serde_json::{Value, json};
 
 use super::cases::outcome;
@@ -54,7 +54,7 @@ fn check(watches: &str) -> String {
     if findings.last().is_some_and(|watch| !watch.anomalies.is_empty()) {
         findings.retain(|finding| finding.checker != "etcd-model");
     }
-    assert_eq!(findings.last(), Some(&Promise::Watch.checker(&terms).check(&history)));
+    assert_eq!(findings.last(), Some(&Property::Watch.checker(&terms).check(&history)));
     outcome(&findings)
 }
 

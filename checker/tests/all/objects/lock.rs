@@ -1,6 +1,6 @@
 //! A lock service with leases and fencing tokens, and oracles for its properties.
 
-use checker::{Promise, Terms, Verdict};
+use checker::{Property, Terms, Verdict};
 
 use super::Spec;
 use super::orders::{final_states, only_if};
@@ -201,7 +201,7 @@ fn one_client_relies_at_a_time(ops: &[Op<Call>]) -> bool {
 #[test]
 fn leases_match_their_oracle_and_simulator() {
     Spec::<LockService<false>> {
-        property: Promise::Leases,
+        property: Property::Leases,
         allowed: &["blocks", "lowers tokens"],
         defects: &["forgets leases", "lets anyone release"],
         oracle: leases_are_disjoint,
@@ -212,7 +212,7 @@ fn leases_match_their_oracle_and_simulator() {
 #[test]
 fn fencing_matches_its_oracle_and_simulator() {
     Spec::<LockService<false>> {
-        property: Promise::Fencing,
+        property: Property::Fencing,
         allowed: &["blocks"],
         defects: &["lowers tokens", "repeats tokens"],
         oracle: tokens_follow_the_holds,
@@ -223,7 +223,7 @@ fn fencing_matches_its_oracle_and_simulator() {
 #[test]
 fn mutual_exclusion_matches_its_oracle_and_simulator() {
     Spec::<LockService<true>> {
-        property: Promise::MutualExclusion,
+        property: Property::MutualExclusion,
         allowed: &["blocks"],
         defects: &["forgets leases"],
         oracle: one_client_relies_at_a_time,
@@ -240,7 +240,7 @@ fn tokens_are_checked_without_leases_and_owners() {
             let text =
                 to_edn::<LockService<false>>(&simulate::<LockService<false>>(&mut world, 60));
             let history = parse(&text.replace(hidden, ":other"));
-            Promise::Fencing.checker(&Terms::default()).check(&history).verdict
+            Property::Fencing.checker(&Terms::default()).check(&history).verdict
         };
         for seed in test_size::sample(0..1000) {
             assert_eq!(verdict(seed, None), Verdict::Valid, "seed {seed} without {hidden}");

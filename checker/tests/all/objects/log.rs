@@ -1,6 +1,6 @@
 //! A log that is polled by offset, and an oracle that tries every order of its appends.
 
-use checker::Promise;
+use checker::Property;
 
 use super::Spec;
 use super::orders::{final_states, only_if};
@@ -135,5 +135,5 @@ fn log_matches_its_oracle_and_simulator() {
         "skips records",
         "loses its tail",
     ];
-    Spec::<Log> { property: Promise::Log, allowed: &[], defects, oracle: is_append_only }.test();
+    Spec::<Log> { property: Property::Log, allowed: &[], defects, oracle: is_append_only }.test();
 }

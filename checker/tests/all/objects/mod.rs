@@ -16,14 +16,14 @@ mod selection;
 mod simulation;
 mod watch;
 
-use checker::{Finding, Promise, Terms, Verdict};
+use checker::{Finding, Property, Terms, Verdict};
 
 pub(crate) use self::cases::history;
 use self::simulation::{Op, System, World, parse, simulate, to_edn};
 
 /// A property, with what a system may and may not do under it.
 struct Spec<S: System> {
-    property: Promise,
+    property: Property,
     /// Behaviours of the simulator that the property allows. Each history has some of them.
     allowed: &'static [&'static str],
     defects: &'static [&'static str],

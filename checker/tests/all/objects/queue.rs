@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use checker::Promise;
+use checker::Property;
 
 use super::Spec;
 use super::orders::{final_states, only_if};
@@ -163,19 +163,19 @@ fn keeps_order(ops: &[Op<Call>]) -> bool {
 #[test]
 fn at_least_once_matches_its_oracle_and_simulator() {
     let (allowed, defects) = (&["redelivers", "reorders"], &["loses values"]);
-    Spec::<Broker> { property: Promise::AtLeastOnce, allowed, defects, oracle: loses_nothing }
+    Spec::<Broker> { property: Property::AtLeastOnce, allowed, defects, oracle: loses_nothing }
         .test();
 }
 
 #[test]
 fn at_most_once_matches_its_oracle_and_simulator() {
     let (allowed, defects) = (&["loses values", "reorders"], &["redelivers"]);
-    Spec::<Broker> { property: Promise::AtMostOnce, allowed, defects, oracle: repeats_nothing }
+    Spec::<Broker> { property: Property::AtMostOnce, allowed, defects, oracle: repeats_nothing }
         .test();
 }
 
 #[test]
 fn fifo_matches_its_oracle_and_simulator() {
     let (allowed, defects) = (&["loses values", "redelivers"], &["reorders"]);
-    Spec::<Broker> { property: Promise::Fifo, allowed, defects, oracle: keeps_order }.test();
+    Spec::<Broker> { property: Property::Fifo, allowed, defects, oracle: keeps_order }.test();
 }

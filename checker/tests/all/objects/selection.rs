@@ -1,7 +1,7 @@
 //! Tests which checks a history gets if the user names no property.
 
 use checker::selection::unchecked_results;
-use checker::{Finding, History, Keys, Promise, Terms, Verdict};
+use checker::{Finding, History, Keys, Property, Terms, Verdict};
 
 use super::cases::{assert_cases, history, outcome};
 use super::simulation::parse;
@@ -88,7 +88,7 @@ fn the_totals_of_adds_are_checked_by_every_property() {
         TWICE = 0 add -1 > ok -1; 1 add -1; 0 add -1 > ok -2; 1 add > ok -2";
     let named = |stale, twice| cases.replace("STALE", stale).replace("TWICE", twice);
     assert_cases(None, "", &named("not linearizable", "not linearizable"));
-    assert_cases(Some(Promise::Counter), "", &named("counter below its adds", "lost update"));
+    assert_cases(Some(Property::Counter), "", &named("counter below its adds", "lost update"));
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn final_reads_and_replica_reads_add_to_the_checks_of_a_set() {
         duplicated element = 1 read nil > ok [1 1]; 1 read-replica nil :node 1 > ok [1]",
     );
     assert_cases(
-        Some(Promise::Eventual),
+        Some(Property::Eventual),
         prefix,
         "lost element = 1 read nil > ok [2]; 1 read nil FINAL > ok [1]
         read of a value never written = 1 read nil > ok [3]; 1 read nil FINAL > ok [1]",
@@ -195,15 +195,15 @@ fn a_result_that_no_checker_reads_is_unknown_unless_it_is_ignored() {
         for result in ["7", ":full", "[1 17]", "{:revision 3}"] {
             let history = history(&text.replace("RESULT", result));
             assert_eq!(outcome(&check(&history)), "unknown", "{text}");
-            let finding = unchecked_results(&history, &[Promise::Linearizability]);
+            let finding = unchecked_results(&history, &[Property::Linearizability]);
             assert_eq!(finding.unwrap().verdict, Verdict::Unknown);
             assert_eq!(outcome(&check(&history.without_update_results())), "valid", "{text}");
         }
     }
     assert_cases(None, "", "stale read = 0 write 1 > ok {:revision 3}; 0 read nil > ok nil");
     let token = history("0 acquire nil > ok 5");
-    assert_eq!(unchecked_results(&token, &[Promise::Fencing]), None);
-    assert_eq!(unchecked_results(&token, &[Promise::Leases]).unwrap().verdict, Verdict::Valid);
+    assert_eq!(unchecked_results(&token, &[Property::Fencing]), None);
+    assert_eq!(unchecked_results(&token, &[Property::Leases]).unwrap().verdict, Verdict::Valid);
 }
 
 #[test]

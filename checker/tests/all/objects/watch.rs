@@ -1,6 +1,6 @@
 //! A store with revisions, and an oracle that tries every revision for each indeterminate update.
 
-use checker::Promise;
+use checker::Property;
 
 use super::Spec;
 use super::orders::{final_states, only_if};
@@ -199,7 +199,7 @@ fn watch_matches_its_oracle_and_simulator() {
         "reads the latest",
     ];
     Spec::<Store> {
-        property: Promise::Watch,
+        property: Property::Watch,
         allowed: &["has other keys"],
         defects,
         oracle: has_one_timeline,

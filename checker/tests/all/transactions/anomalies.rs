@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use checker::certificate::verify;
 use checker::{
-    Bank, Checker, History, Keyspace, Level, Options, Promise, Terms, Transactions, Value, Verdict,
+    Bank, Checker, History, Keyspace, Level, Options, Property, Terms, Transactions, Value, Verdict,
 };
 
 use super::{history, judge, level};
@@ -201,7 +201,7 @@ fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
 fn an_unanswered_append_that_was_read_is_part_of_the_execution_at_every_level() {
     let history = history(&["info ax1", "rx1"]);
     for name in ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable"] {
-        let certificate = Promise::Isolation(level(name)).certificate(&history, &Terms::default());
+        let certificate = Property::Isolation(level(name)).certificate(&history, &Terms::default());
         assert_eq!(verify(&history, &certificate.unwrap()), Ok(Verdict::Valid), "{name}");
     }
 }
@@ -294,7 +294,7 @@ fn transactions_and_a_bank_in_one_history_are_judged_apart() {
     for (promise, verdict) in [("strict-serializable", Verdict::Invalid), ("bank", Verdict::Valid)]
     {
         let certificate =
-            promise.parse::<Promise>().unwrap().certificate(&history, &Terms::default());
+            promise.parse::<Property>().unwrap().certificate(&history, &Terms::default());
         assert_eq!(verify(&history, &certificate.unwrap()), Ok(verdict), "{promise}");
     }
 }

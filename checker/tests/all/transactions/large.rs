@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use checker::certificate::verify;
 use checker::{
-    Budget, Checker, ClientOrder, History, Isolation, Keyspace, Kind, Level, Promise, Terms,
+    Budget, Checker, ClientOrder, History, Isolation, Keyspace, Kind, Level, Property, Terms,
     Transactions, Value, Verdict,
 };
 use test_size::quick_or_full;
@@ -49,7 +49,7 @@ fn a_database_is_proved_to_keep_its_level_and_found_to_break_the_next() {
                 pair.get(1).map(|next| (Level { isolation: *next, ..own }, Verdict::Invalid));
             for (level, expected) in stronger.into_iter().chain([(own, Verdict::Valid)]) {
                 let certificate =
-                    Promise::Isolation(level).certificate(&history, &Terms::default()).unwrap();
+                    Property::Isolation(level).certificate(&history, &Terms::default()).unwrap();
                 assert_eq!(
                     verify(&history, &certificate),
                     Ok(expected),

@@ -1,7 +1,7 @@
 //! Tests the reader of Plume's text format.
 
 use checker::certificate::verify;
-use checker::{History, HistoryError, Options, Promise, Terms, Verdict};
+use checker::{History, HistoryError, Options, Property, Terms, Verdict};
 
 use super::level;
 
@@ -10,7 +10,7 @@ fn read(steps: &str) -> Result<History, HistoryError> {
 }
 
 fn verdict(steps: &str, name: &str) -> Verdict {
-    let (history, promise) = (read(steps).unwrap(), Promise::Isolation(level(name)));
+    let (history, promise) = (read(steps).unwrap(), Property::Isolation(level(name)));
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
     let verdict = promise.checker(&terms).check(&history).verdict;
     assert_eq!(verify(&history, &promise.certificate(&history, &terms).unwrap()), Ok(verdict));
@@ -23,7 +23,7 @@ fn only_the_lines_of_one_session_are_ordered() {
     assert_eq!(verdict(backwards, "strong-session-serializable"), Verdict::Valid);
     assert_eq!(verdict(backwards, "strict-serializable"), Verdict::Unknown);
     assert_eq!(
-        checker::usual_promise(&read(backwards).unwrap()).name(),
+        checker::usual_property(&read(backwards).unwrap()).name(),
         "strong-session-serializable"
     );
     assert_eq!(verdict("w(1,5,-7,9) r(1,0,-7,2)", "strict-serializable"), Verdict::Invalid);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::certificate::verify;
-use checker::{Event, History, Isolation, Kind, Level, Promise, Terms, Value, Verdict};
+use checker::{Event, History, Isolation, Kind, Level, Property, Terms, Value, Verdict};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -151,7 +151,7 @@ fn the_verifier_accepts_the_certificate_of_every_verdict() {
     for seed in sample(0..8_000) {
         let (history, _) = small(seed);
         for own in some_levels(&history, seed) {
-            let promise = Promise::Isolation(own.level);
+            let promise = Property::Isolation(own.level);
             let certificate = promise.certificate(&history, &Terms::default()).unwrap();
             let verified = verify(&history, &certificate);
             assert_eq!(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::certificate::verify;
-use checker::{History, Isolation, Level, Operation, Promise, Terms, Verdict};
+use checker::{History, Isolation, Level, Operation, Property, Terms, Verdict};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use test_size::sample;
@@ -58,7 +58,7 @@ fn partial_views(seed: u64, repeats: bool) -> (History, bool) {
 }
 
 fn certified(history: &History, level: Level) -> Verdict {
-    let certificate = Promise::Isolation(level).certificate(history, &Terms::default());
+    let certificate = Property::Isolation(level).certificate(history, &Terms::default());
     verify(history, &certificate.unwrap()).unwrap()
 }
 
@@ -182,10 +182,10 @@ fn a_refutation_shows_a_cycle_for_each_order_and_only_the_steps_in_them() {
 
 #[test]
 fn a_model_of_elle_is_accepted_or_its_nearest_level_is_named() {
-    assert_eq!("PL-2+".parse(), Ok(Promise::Isolation(level("parallel-snapshot-isolation"))));
+    assert_eq!("PL-2+".parse(), Ok(Property::Isolation(level("parallel-snapshot-isolation"))));
     let error = "update-atomic".parse::<Level>().unwrap_err().to_string();
     assert!(error.contains("the nearest level is read-atomic"), "{error}");
     assert!(Level::suggest_nearest("read-your-writes").unwrap().ends_with("use `sessions`"));
-    let causal = Promise::Causal.applied_to(&history(&["wx1"]));
+    let causal = Property::Causal.applied_to(&history(&["wx1"]));
     assert_eq!(causal.name(), "strong-session-causal");
 }

@@ -16,7 +16,7 @@ use super::input::seed;
 use super::result::{Output, Reporter};
 use super::run_options::RunOptions;
 use super::snapshot::SnapshotDirectory;
-use super::{Failure, command_name, github, ground, print_error};
+use super::{Failure, command_name, github, network, print_error};
 use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
 use crate::trials::{Seeds, home};
 
@@ -58,7 +58,7 @@ pub(super) fn run(
     let mut executor = options.execution.graceful_executor(arguments.tier, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
-        ground::announce(suite, suite.may_cut_links());
+        network::announce(suite, suite.may_cut_links());
         // A host carries one node at a time.
         executor.jobs = Some(1);
     }
@@ -178,7 +178,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
 
 fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
-    ground::check(&suite, arguments.tier)?;
+    network::check(&suite, arguments.tier)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
     let healthy = if arguments.healthy { " --control" } else { "" };
     let (tier, judge) = (arguments.tier.words(), arguments.judge.words());

@@ -15,15 +15,15 @@ use results::batch::Run;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunInfo, Style};
 use store::net::Address;
-use workloads::bench::Protocol;
+use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
 use super::access::AccessArguments;
 use super::input::{seed, suite_text};
 use super::result::{Reporter, ResultOptions};
 use super::run::until_signal;
-use super::{Failure, command_line, exit_code, ground, print_error, say, style};
-use crate::cluster::tier::Tier;
+use super::{Failure, command_line, exit_code, network, print_error, say, style};
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::bench::{Benchmark, Intervals, Options};
 use crate::plan::seed::Seed;
 use crate::plan::{Plan, aliases};
@@ -78,7 +78,7 @@ pub(crate) struct BenchArguments {
         value_enum,
         default_value_t
     )]
-    tier: Tier,
+    tier: NetworkMode,
     #[command(flatten)]
     options: Options,
     #[command(flatten)]
@@ -114,7 +114,7 @@ fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
-    ground::check(&plan.suite, arguments.tier)?;
+    network::check(&plan.suite, arguments.tier)?;
     super::profile::warn_about_measurements();
     Ok(Prepared { info: info(arguments, &benchmark, &plan), text, benchmark, plan, addresses })
 }
@@ -143,7 +143,7 @@ fn measure(
         steps,
     };
     let conclusion = if arguments.address.is_empty() {
-        info.tier = ground::enter(&plan, arguments.tier)?;
+        info.tier = network::enter(&plan, arguments.tier)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
         let nodes = info.nodes.iter().cloned().zip(addresses).collect();
@@ -251,12 +251,12 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
     let Benchmark { mix, distribution, records, connections, pipeline, warm_up, duration, .. } =
         benchmark;
     let values = match benchmark.protocol {
-        Protocol::Registers(_) => "one integer".to_owned(),
+        BenchProtocol::Registers(_) => "one integer".to_owned(),
         _ => format!("{} bytes", benchmark.value_bytes),
     };
     let arrivals = if benchmark.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
     let contexts = match benchmark.protocol {
-        Protocol::Siblings(_) => "; each write first reads its context",
+        BenchProtocol::Siblings(_) => "; each write first reads its context",
         _ => "",
     };
     let described = [
@@ -290,11 +290,14 @@ fn faults(benchmark: &Benchmark) -> Option<String> {
 }
 
 /// Resolves `--address`, and makes `protocol` use any TLS settings and password.
-fn resolve_servers(arguments: &BenchArguments, protocol: &mut Protocol) -> Result<Vec<SocketAddr>> {
+fn resolve_servers(
+    arguments: &BenchArguments,
+    protocol: &mut BenchProtocol,
+) -> Result<Vec<SocketAddr>> {
     let BenchArguments { address: addresses, access, .. } = arguments;
     let servers = addresses.iter().map(|it| Ok(it.resolve_blocking()?[0]));
     let servers = servers.collect::<Result<Vec<_>>>()?;
-    if servers.is_empty() || !matches!(protocol, Protocol::Resp | Protocol::Siblings(_)) {
+    if servers.is_empty() || !matches!(protocol, BenchProtocol::Resp | BenchProtocol::Siblings(_)) {
         ensure!(
             *access == AccessArguments::default(),
             "--tls-ca, --user and --password-file need the --address of the bundled store or Redis"
@@ -304,8 +307,8 @@ fn resolve_servers(arguments: &BenchArguments, protocol: &mut Protocol) -> Resul
         let endpoints = addresses.iter().map(|it| options.endpoint(it.clone()));
         let endpoints = Arc::new(servers.iter().copied().zip(endpoints).collect());
         *protocol = match protocol {
-            Protocol::Siblings(_) => Protocol::Siblings(endpoints),
-            _ => Protocol::RespAt(endpoints),
+            BenchProtocol::Siblings(_) => BenchProtocol::Siblings(endpoints),
+            _ => BenchProtocol::RespAt(endpoints),
         };
     }
     Ok(servers)

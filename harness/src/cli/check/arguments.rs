@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use checker::Conflicts;
 use checker::model::{FailedCas, ModelName};
 use checker::pbs::PartialQuorum;
-use checker::{Amount, BankSetup, Budget, History, Promise, Terms, Value};
+use checker::{Amount, BankSetup, Budget, History, Property, Terms, Value};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
@@ -228,8 +228,8 @@ impl CheckArguments {
             );
         }
         // An option without effect is refused, because users would believe that it counts.
-        let asks = |promise: Promise| self.promises.iter().any(|it| it.property == promise);
-        let is_order_judged = asks(Promise::Linearizability)
+        let asks = |promise: Property| self.promises.iter().any(|it| it.property == promise);
+        let is_order_judged = asks(Property::Linearizability)
             || (self.promises.is_empty() && !self.histories.iter().any(|path| has_plan(path)));
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
@@ -240,19 +240,19 @@ impl CheckArguments {
             );
         }
         anyhow::ensure!(
-            self.conflicts.is_none() || asks(Promise::LostWrites) || asks(Promise::Resurrection),
+            self.conflicts.is_none() || asks(Property::LostWrites) || asks(Property::Resurrection),
             "--conflicts needs -p lost-writes or -p resurrection"
         );
         anyhow::ensure!(
             self.bank().is_unknown()
-                || asks(Promise::Bank)
-                || asks(Promise::ConstantSum)
+                || asks(Property::Bank)
+                || asks(Property::ConstantSum)
                 || self.promises.is_empty() && is_order_judged,
             ONLY_BANKS
         );
         anyhow::ensure!(
             !self.allow_unpolled
-                || asks(Promise::Log)
+                || asks(Property::Log)
                 || self.promises.is_empty() && is_order_judged,
             "--allow-unpolled only affects logs: it needs -p log"
         );
@@ -260,21 +260,21 @@ impl CheckArguments {
             self.certified()?;
         }
         anyhow::ensure!(
-            self.quorum.is_none() || asks(Promise::Staleness),
+            self.quorum.is_none() || asks(Property::Staleness),
             "--quorum only affects staleness: it needs -p staleness"
         );
         Ok(())
     }
 
     /// Returns the promise for `--certificate`, if one was given.
-    pub(super) fn certified(&self) -> anyhow::Result<Option<Promise>> {
+    pub(super) fn certified(&self) -> anyhow::Result<Option<Property>> {
         let promise = match self.promises[..] {
             [] => return Ok(None),
             [named] => named.property,
             _ => anyhow::bail!("--certificate takes one property, and several were given"),
         };
-        let is_listed = |it: &Promise| it.is_certified() && !matches!(it, Promise::Isolation(_));
-        let known: Vec<&str> = Promise::all().filter(is_listed).map(Promise::name).collect();
+        let is_listed = |it: &Property| it.is_certified() && !matches!(it, Property::Isolation(_));
+        let known: Vec<&str> = Property::all().filter(is_listed).map(Property::name).collect();
         anyhow::ensure!(
             promise.is_certified(),
             "no certificate exists for {promise}, only for {} and isolation levels",

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::certificate::{Certificate, Claim, OfKey, verify};
-use checker::{Finding, History, Promise, Terms, Verdict};
+use checker::{Finding, History, Property, Terms, Verdict};
 
 use crate::cli::print_error;
 
 /// Writes a certificate for the verdict on `promise` to `path`.
 pub(super) fn certify(
     history: &History,
-    promise: Promise,
+    promise: Property,
     terms: &Terms,
     findings: &[Finding],
     path: &Path,
@@ -34,7 +34,7 @@ pub(super) fn certify(
 }
 
 /// Verifies the certificate at `path`. Returns the promise, and the verdict that it proves for `history`.
-pub(super) fn verified(history: &History, path: &Path) -> Result<(Promise, Verdict)> {
+pub(super) fn verified(history: &History, path: &Path) -> Result<(Property, Verdict)> {
     let name = path.display();
     let text = std::fs::read(path).with_context(|| format!("failed to read {name}"))?;
     let certificate: Certificate = serde_json::from_slice(&text)

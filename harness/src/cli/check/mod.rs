@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use checker::{Finding, Format, History, HistoryError, Promise, Terms, Verdict};
+use checker::{Finding, Format, History, HistoryError, Property, Terms, Verdict};
 use clap::Args;
 use results::known::KnownOutcome;
 use results::printable::one_line;
@@ -245,7 +245,7 @@ fn findings(
     if !arguments.promises.is_empty() {
         // Checkers that search run last, because they may use up the time limit.
         let mut promises: Vec<_> = arguments.promises.iter().map(|it| it.property).collect();
-        promises.sort_by_key(|it| matches!(it, Promise::Linearizability | Promise::Sequential));
+        promises.sort_by_key(|it| matches!(it, Property::Linearizability | Property::Sequential));
         let implied = promises
             .iter()
             .filter_map(|it| checker::selection::implied_checker(history, *it, terms));
@@ -261,7 +261,7 @@ fn findings(
         return run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget);
     }
     let checkers = checker::for_history(history, terms);
-    if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Promise::Bank.name()) {
+    if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Property::Bank.name()) {
         return Err(Failure::usage(anyhow::anyhow!(arguments::ONLY_BANKS)));
     }
     Ok(checker::check_all(history, &checkers))
@@ -283,7 +283,7 @@ fn keep(
             return Err(Failure::usage(error));
         }
         let promise = arguments.certified().map_err(Failure::usage)?;
-        let promise = promise.unwrap_or_else(|| checker::usual_promise(history));
+        let promise = promise.unwrap_or_else(|| checker::usual_property(history));
         keeping::certify(history, promise.applied_to(history), terms, findings, path)
             .map_err(Failure::usage)?;
     }

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 
 use checker::model::ModelName;
-use checker::{Format, Independent, Level, Promise};
+use checker::{Format, Independent, Level, Property};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, ValueEnum};
@@ -56,14 +56,14 @@ impl From<Tuples> for Independent {
 /// A property as the command line names it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NamedProperty {
-    pub(super) property: Promise,
+    pub(super) property: Property,
     /// Whether the name means `property` only without predicate reads.
     pub(super) is_item_only: bool,
 }
 
 /// Returns the parser for `--property`, which also accepts older names.
 pub(super) fn promises() -> impl TypedValueParser<Value = NamedProperty> {
-    PromiseParser(PossibleValuesParser::new(Promise::all().map(Promise::name)))
+    PromiseParser(PossibleValuesParser::new(Property::all().map(Property::name)))
 }
 
 /// Parses a promise. For a model of Elle that is not checked, the error names the nearest level.

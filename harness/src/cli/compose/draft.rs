@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use compose::survey::{Application, Database, Subject, Survey};
 use itertools::Itertools as _;
 use serde_json::{Value, json};
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::cluster_text;
 use crate::targets::registry::built_in;
@@ -102,7 +102,7 @@ faults: # each waits until the application has recovered from the previous one",
 fn write_client(text: &mut String, database: &Database) -> Result<()> {
     let client = built_in(database.target).and_then(|it| it.description().client);
     match client.with_context(|| format!("there is no client for {}", database.target))? {
-        Speaks::Command(mut words) => {
+        Protocol::Command(mut words) => {
             words.extend(database.has_replicas.then(|| "--replicas".to_owned()));
             // Only replica sets have linearizable reads.
             let is_standalone = database.target == "mongodb" && database.nodes.len() == 1;

@@ -18,7 +18,7 @@ use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions};
 use super::snapshot::{Form, Origin, SnapshotOptions};
 use super::{Failure, command_name, print_error};
-use crate::cluster::tier::Tier;
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
 use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
@@ -257,7 +257,7 @@ fn test_commands(
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
     recorded::enter_sandbox(None)?;
-    let executor = arguments.execution.executor(Tier::default())?;
+    let executor = arguments.execution.executor(NetworkMode::default())?;
     options.jobs = executor.jobs.unwrap_or(options.jobs);
     let code = recorded::search(arguments, &executor, options, reporter, &|seed| {
         Ok(SubjectSpec::Commands(commands.clone(), seed))
@@ -286,7 +286,7 @@ fn test_server(
     if live_reason.is_none() {
         recorded::enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
     }
-    let executor = arguments.execution.executor(Tier::default())?;
+    let executor = arguments.execution.executor(NetworkMode::default())?;
     // A server spends part of each check waiting.
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
     let (model, home) = (options.model, options.home.clone());

@@ -6,8 +6,8 @@ use crash::{Monitor, Options, Search, SubjectSpec, UsageError};
 
 use super::CrashPointsArguments;
 use crate::cli::result::Reporter;
-use crate::cli::{Failure, command_line, exit_code, ground, print_error, say, style};
-use crate::cluster::tier::Tier;
+use crate::cli::{Failure, command_line, exit_code, network, print_error, say, style};
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::run::progress::status_line;
 use crate::trials::crash_points::server;
@@ -34,8 +34,8 @@ pub(in crate::cli) fn failure(error: anyhow::Error) -> Failure {
 /// Builds the target if there is one, and enters a sandbox.
 pub(in crate::cli) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
     match plan {
-        Some(plan) => ground::enter(plan, Tier::Namespaces).map(drop),
-        None => Tier::Namespaces.enter().map(drop).map_err(Failure::harness),
+        Some(plan) => network::enter(plan, NetworkMode::Namespaces).map(drop),
+        None => NetworkMode::Namespaces.enter().map(drop).map_err(Failure::harness),
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
-use workloads::{Speaks, WorkloadSpec};
+use workloads::{Protocol, WorkloadSpec};
 
 use crate::cli::compose;
 use crate::cli::input::suite_text;
@@ -133,7 +133,7 @@ fn of_file(source: &str, values: &Values) -> Result<Suite> {
 ///
 /// Custom clients and checkers may depend on the name, as do clients that derive tables or streams from it.
 pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
-    use Speaks::{
+    use Protocol::{
         Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Schism,
     };
     let protocol = suite.cluster.database().protocol();

@@ -28,8 +28,8 @@ use crate::cli::invocation::{command_line_with, quote, runs_option};
 use crate::cli::result::{Output, Reporter, ResultOptions};
 use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
 use crate::cli::variables::Variables;
-use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, ground, print_error};
-use crate::cluster::tier::Tier;
+use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, network, print_error};
+use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::fault::Tag;
 use crate::plan::references::to_yaml;
@@ -77,7 +77,7 @@ pub(crate) struct UpArguments {
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(long, value_name = "MODE", value_enum, default_value_t)]
-    network_mode: Tier,
+    network_mode: NetworkMode,
     #[command(flatten)]
     judge: JudgeArguments,
     #[command(flatten)]
@@ -103,8 +103,8 @@ struct Launch<'a> {
 pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     arguments.result.report("up", |reporter| {
         let (suite, plan) = arguments.resolve(seed(arguments.seed)?).map_err(Failure::usage)?;
-        ground::check(&suite, arguments.network_mode)?;
-        ground::prepare(&plan)?;
+        network::check(&suite, arguments.network_mode)?;
+        network::prepare(&plan)?;
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
@@ -221,7 +221,7 @@ impl Launch<'_> {
             command: secrets::mask(&quote(arguments.command.iter().cloned())),
             outcome: Mutex::default(),
         };
-        let network_mode = ground::enter_prepared(plan, arguments.network_mode)?;
+        let network_mode = network::enter_prepared(plan, arguments.network_mode)?;
         let progress = Progress::counting(None);
         let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
         let Outcome { recording, exit_code: command_code } =

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use crate::cli::{Failure, text_file};
 use crate::plan::scale::Policy;
-use crate::plan::suite::{Mistake, SuiteError, steps};
+use crate::plan::suite::{SuiteError, ValidationError, steps};
 use crate::plan::targets::Description;
 use crate::targets::yaml::{Addresses, Definition, Member, Variables};
 
@@ -55,20 +55,20 @@ impl PolicyFile {
         Ok(file)
     }
 
-    fn validate(&self) -> Result<(), Mistake> {
+    fn validate(&self) -> Result<(), ValidationError> {
         if self.cluster.is_empty() {
-            return Err(Mistake::at(steps!["cluster"], "names no address of a member"));
+            return Err(ValidationError::at(steps!["cluster"], "names no address of a member"));
         }
         self.scale.validate().map_err(|mistake| mistake.below("scale"))?;
         if self.nodes.is_empty() {
-            return Err(Mistake::at(steps!["nodes"], "names no node that could be added"));
+            return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
         }
         let definition = self.definition()?;
         self.nodes.iter().try_for_each(|(node, &client)| check(&definition, node, client))
     }
 
     /// Returns how nodes are started.
-    pub(super) fn definition(&self) -> Result<Definition, Mistake> {
+    pub(super) fn definition(&self) -> Result<Definition, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
         self.target.joining(&program.display().to_string())
     }
@@ -76,8 +76,9 @@ impl PolicyFile {
 
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
-fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), Mistake> {
-    let mistake = |message: String| Mistake::at(steps!["target", "files", CONFIGURATION], message);
+fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), ValidationError> {
+    let mistake =
+        |message: String| ValidationError::at(steps!["target", "files", CONFIGURATION], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
         client: SocketAddr::new(ip, 1).to_string(),
@@ -88,8 +89,11 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let launch = definition.render_launch(variables, None)?;
     let Some(text) = launch.files.get(CONFIGURATION) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
-            return Err(Mistake::at(steps!["target"], "has no configuration for the nodes")
-                .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
+            return Err(ValidationError::at(
+                steps!["target"],
+                "has no configuration for the nodes",
+            )
+            .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
         }
         return Ok(());
     };

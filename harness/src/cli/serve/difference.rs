@@ -11,7 +11,7 @@ use super::listed_run::{PLAN, plan};
 use super::reply::Refusal;
 use super::root::Root;
 use crate::cli::compare::{figure_cells, headline};
-use crate::trials::compare::{Comparison, FigureChange, PromiseChange};
+use crate::trials::compare::{Comparison, FigureChange, PropertyChange};
 
 /// Renders the difference of the two runs that `query` has chosen.
 pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<String, Refusal> {
@@ -53,7 +53,7 @@ fn changed_promises(comparison: &Comparison) -> Option<String> {
     ))
 }
 
-fn promise_row(of: &PromiseChange) -> [String; 3] {
+fn promise_row(of: &PropertyChange) -> [String; 3] {
     let [before, after] = of.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
     [of.promise.as_str(), before, after].map(str::to_owned)
 }

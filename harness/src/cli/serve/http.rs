@@ -1,4 +1,4 @@
-//! Speaks HTTP/1 for a [`Site`].
+//! Protocol HTTP/1 for a [`Site`].
 //!
 //! Listening on 127.0.0.1 does not keep out other web sites: one that points its own name at this address can make a
 //! browser read from it (DNS rebinding). Such a request names that site as its `Host`, and is refused.

@@ -164,7 +164,7 @@ pub(super) struct Custom {
     parse: fn(&Options, &[Step]) -> Parsed,
 }
 
-type Parsed = Result<Box<dyn ErasedFault>, Mistake>;
+type Parsed = Result<Box<dyn ErasedFault>, ValidationError>;
 
 fn parse(name: &str, options: &Options, at: &[Step]) -> Parsed {
     let custom = registry::named(name).and_then(|fault| fault.custom.as_ref());
@@ -178,7 +178,7 @@ impl Fault for Custom {
     const MANUAL: Manual = Manual { kind: "", what: "", evidence: "", example: "" };
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
 
-    fn validate(spec: &CustomSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &CustomSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         parse(spec.name, &spec.options, at)?;
         Ok(())
     }
@@ -189,7 +189,7 @@ impl Fault for Custom {
             .draw_group(scene, rng, |nodes| Act::Custom(CustomAct { name, nodes, options }))
     }
 
-    fn validate_act(act: &CustomAct, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(act: &CustomAct, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         parse(act.name, &act.options, at).map(drop)
     }
 

@@ -8,15 +8,21 @@ use serde::de::{DeserializeOwned, Error as _, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 use serde_json::{Error, Map, Value};
 
-use crate::plan::suite::{Mistake, Step};
+use crate::plan::suite::{Step, ValidationError};
 
 pub(super) type Options = Map<String, Value>;
 
 /// Parses the `options` whose path in the file is `at`.
-pub(super) fn parse<T: DeserializeOwned>(options: &Options, at: &[Step]) -> Result<T, Mistake> {
+pub(super) fn parse<T: DeserializeOwned>(
+    options: &Options,
+    at: &[Step],
+) -> Result<T, ValidationError> {
     let mut parser = Parser { options, key: None };
     T::deserialize(&mut parser).map_err(|error| {
-        Mistake::at(&[at, parser.key.map(Step::from).as_slice()].concat(), error.to_string())
+        ValidationError::at(
+            &[at, parser.key.map(Step::from).as_slice()].concat(),
+            error.to_string(),
+        )
     })
 }
 

@@ -23,29 +23,33 @@ fault_options! {
 }
 
 /// Refuses nodes whose role has no membership commands.
-pub(crate) fn validate_nodes(nodes: &[String], suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn validate_nodes(
+    nodes: &[String],
+    suite: &Suite,
+    at: &[Step],
+) -> Result<(), ValidationError> {
     let groups = suite.groups();
     let can_change =
         |node: &String| groups.iter().any(|it| it.changes_members && it.contains(node));
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }
-    Err(Mistake::at(
+    Err(ValidationError::at(
         &[at, &["nodes".into()]].concat(),
         "selects only nodes whose role has no `membership`",
     ))
 }
 
-pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
     if suite.cluster.spares == 0 {
         let message = "needs a spare node";
-        return Err(Mistake::at(at, message).help("add to the cluster: spares: 1"));
+        return Err(ValidationError::at(at, message).help("add to the cluster: spares: 1"));
     }
     Ok(())
 }
 
 /// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
-pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), Mistake> {
+pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
         members.chunks(1).any(|node| {
@@ -57,7 +61,7 @@ pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), Mistake> {
     };
     let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";
-    Err(Mistake::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
+    Err(ValidationError::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
 }
 
 /// Returns whether another change of members is planned for the same time. Members carry out one at a

@@ -96,10 +96,10 @@ impl Fault for Reconfigure {
         ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
     ];
 
-    fn validate(spec: &ReconfigureSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(spec: &ReconfigureSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let ReconfigureSpec { keyspaces, weights, .. } = spec;
         if keyspaces.is_empty() && weights.is_empty() {
-            return Err(Mistake::at(at, "changes neither keyspaces nor weights")
+            return Err(ValidationError::at(at, "changes neither keyspaces nor weights")
                 .help("keyspaces: { accounts: { n: 3, r: 2, w: 2 } }, or weights: { n4: 0 }"));
         }
         let at_keyspaces = [at, &["keyspaces".into()]].concat();
@@ -107,7 +107,7 @@ impl Fault for Reconfigure {
             let at = [&at_keyspaces[..], &[name.as_str().into()]].concat();
             known_keyspace(suite, name, &at)?;
             if *change == QuorumChange::default() {
-                return Err(Mistake::at(&at, "changes none of n, r and w"));
+                return Err(ValidationError::at(&at, "changes none of n, r and w"));
             }
         }
         validate_weights(suite, weights, &[at, &["weights".into()]].concat())?;
@@ -115,7 +115,7 @@ impl Fault for Reconfigure {
         let changes = suite.cluster.scale.is_some() || suite.faults.iter().any(is_live);
         if !weights.is_empty() && changes {
             let message = "nodes ignore configured weights after an online membership change";
-            return Err(Mistake::at(&[at, &["weights".into()]].concat(), message)
+            return Err(ValidationError::at(&[at, &["weights".into()]].concat(), message)
                 .help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
@@ -150,10 +150,17 @@ impl Fault for Reconfigure {
         if is_possible { vec![timed] } else { Vec::new() }
     }
 
-    fn validate_act(act: &Reconfiguration, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate_act(
+        act: &Reconfiguration,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
-            return Err(Mistake::at(&below("nodes"), "must name every node of the cluster"));
+            return Err(ValidationError::at(
+                &below("nodes"),
+                "must name every node of the cluster",
+            ));
         }
         for name in act.keyspaces.keys() {
             known_keyspace(suite, name, &below("keyspaces"))?;

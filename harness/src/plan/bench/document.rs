@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_yaml::with::singleton_map_recursive;
-use workloads::bench::Protocol;
+use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
 use crate::plan::fault::{FaultOptions as _, FaultSpec};
 use crate::plan::suite::store_options::Bug;
 use crate::plan::suite::{
-    ClusterSpec, DURATION_MAX, Mistake, Phases, Suite, Timeouts, steps, validate_cluster,
+    ClusterSpec, DURATION_MAX, Phases, Suite, Timeouts, ValidationError, steps, validate_cluster,
     validate_with_optional_workloads,
 };
 
@@ -70,30 +70,31 @@ impl Document {
     }
 
     /// Takes each setting from `asked`, else from the file, else its default.
-    pub(super) fn resolve(&self, asked: &Options) -> Result<Benchmark, Mistake> {
+    pub(super) fn resolve(&self, asked: &Options) -> Result<Benchmark, ValidationError> {
         let suite = self.suite();
         validate_cluster(&suite)?;
         suite.timeouts.validate()?;
         if suite.cluster.own_target().login.is_some() {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["cluster", "target", "login"],
                 "is not supported in a benchmark",
             ));
         }
         let speaks = suite.cluster.database().protocol().ok_or_else(|| {
-            Mistake::at(
+            ValidationError::at(
                 steps!["cluster", "target"],
                 "a benchmark needs a built-in or subprocess client",
             )
         })?;
-        let no_keys =
-            || Mistake::at(steps!["cluster", "target"], "has no keys with values to measure");
+        let no_keys = || {
+            ValidationError::at(steps!["cluster", "target"], "has no keys with values to measure")
+        };
         let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
         let file = self.bench.clone();
         let mix = asked.mix.or(file.mix).unwrap_or_default();
         let spike = asked.spike.or(file.spike);
-        let protocol = Protocol::of(&speaks).ok_or_else(no_keys)?;
-        let takes_many = !matches!(protocol, Protocol::Registers(_) | Protocol::Postgres);
+        let protocol = BenchProtocol::of(&speaks).ok_or_else(no_keys)?;
+        let takes_many = !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
         let kept = file
             .thresholds
             .iter()
@@ -153,7 +154,7 @@ impl Document {
         of_faults.max(of_spike).unwrap_or(Duration::from_secs(3))
     }
 
-    fn add_faults(&self, benchmark: &mut Benchmark) -> Result<(), Mistake> {
+    fn add_faults(&self, benchmark: &mut Benchmark) -> Result<(), ValidationError> {
         if self.faults.is_empty() {
             return Ok(());
         }

@@ -11,7 +11,7 @@ use super::Benchmark;
 use crate::plan::Plan;
 use crate::plan::fault::FaultAct as _;
 use crate::plan::scenario::{ScenarioStep, Trigger};
-use crate::plan::suite::{Mistake, Phases, steps};
+use crate::plan::suite::{Phases, ValidationError, steps};
 
 /// The length of a step with faults, unless it has phases or a `duration`.
 pub(super) const DURATION: Duration = Duration::from_secs(20);
@@ -28,12 +28,12 @@ pub(super) fn phases_of_step(
     given: Option<&Phases>,
     warm_up: Duration,
     duration: Duration,
-) -> Result<Phases, Mistake> {
+) -> Result<Phases, ValidationError> {
     let (before, faults) = given.map_or((Duration::ZERO, duration), |it| (it.warm_up, it.faults));
     let end = before.saturating_add(faults);
     let Some(recovery) = duration.checked_sub(end) else {
         let message = format!("must be at least {end:?}, when the phase `faults` ends");
-        return Err(Mistake::at(steps!["bench", "duration"], message));
+        return Err(ValidationError::at(steps!["bench", "duration"], message));
     };
     let quiesce = given.map_or(Duration::from_secs(10), |it| it.quiesce);
     Ok(Phases { warm_up: warm_up + before, faults, recovery, quiesce })

@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use workloads::Speaks;
-use workloads::bench::{KeyDistribution, Kind, Mix, Protocol, ValueBytes};
+use workloads::Protocol;
+use workloads::bench::{BenchProtocol, KeyDistribution, Kind, Mix, ValueBytes};
 
 use self::document::Document;
 pub(crate) use self::options::{Intervals, Options};
@@ -29,7 +29,9 @@ pub(crate) use self::pace::{Pace, Ramp};
 pub(crate) use self::spike::Spike;
 pub(crate) use self::thresholds::{Threshold, split_period};
 use crate::plan::suite::store_options::{ConflictPolicy, Keyspace};
-use crate::plan::suite::{DURATION_MAX, Mistake, Step, Suite, SuiteError, known_keyspace, steps};
+use crate::plan::suite::{
+    DURATION_MAX, Step, Suite, SuiteError, ValidationError, known_keyspace, steps,
+};
 use crate::plan::targets::Capability;
 
 /// The generator visits every connection in each of its turns.
@@ -42,8 +44,8 @@ const SHORTEST: Duration = Duration::from_millis(1);
 pub(crate) struct Benchmark {
     /// The cluster and the faults, without workloads.
     pub(crate) suite: Suite,
-    pub(crate) speaks: Speaks,
-    pub(crate) protocol: Protocol,
+    pub(crate) speaks: Protocol,
+    pub(crate) protocol: BenchProtocol,
     pub(crate) keyspace: String,
     pub(crate) mix: Mix,
     pub(crate) distribution: KeyDistribution,
@@ -90,8 +92,8 @@ impl Benchmark {
         })?;
         asked.replication.apply(&mut benchmark.suite, &benchmark.keyspace, asked.is_external)?;
         let keyspace = benchmark.suite.cluster.keyspaces.get(&benchmark.keyspace);
-        if matches!(benchmark.speaks, Speaks::Schism) && keyspace.is_some_and(has_siblings) {
-            benchmark.protocol = Protocol::Siblings(Arc::default());
+        if matches!(benchmark.speaks, Protocol::Schism) && keyspace.is_some_and(has_siblings) {
+            benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
         Ok(benchmark)
     }
@@ -108,8 +110,8 @@ impl Benchmark {
             .any(|&kind| !matches!(kind, Kind::Read | Kind::Scan) && self.mix.has(kind))
     }
 
-    fn validate_periods(&self, asked: &Options) -> Result<(), Mistake> {
-        let refuse = |key: &str, why: &str| Err(Mistake::at(steps!["bench", key], why));
+    fn validate_periods(&self, asked: &Options) -> Result<(), ValidationError> {
+        let refuse = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
         let has_faults = !self.suite.faults.is_empty();
         match (&self.rates[..], self.spike) {
             _ if asked.faults && !has_faults => refuse("faults", "the file has no faults"),
@@ -132,7 +134,7 @@ impl Benchmark {
         }
     }
 
-    fn validate(&self, is_external: bool) -> Result<(), Mistake> {
+    fn validate(&self, is_external: bool) -> Result<(), ValidationError> {
         within("records", self.records, 1, u32::MAX)?;
         within("connections", self.connections, 1, CONNECTIONS_MAX)?;
         within("pipeline", self.pipeline, 1, PIPELINE_MAX)?;
@@ -142,7 +144,7 @@ impl Benchmark {
         if !is_external && self.suite.cluster.supports(Capability::Keyspaces) {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
-        let is_simple = matches!(self.protocol, Protocol::Registers(_));
+        let is_simple = matches!(self.protocol, BenchProtocol::Registers(_));
         let refusals = [
             (self.rates.is_empty(), "rates", "names no rate"),
             (
@@ -157,7 +159,7 @@ impl Benchmark {
             ),
             (
                 self.mix.has(Kind::CompareAndSet)
-                    && (is_simple || matches!(self.protocol, Protocol::Postgres)),
+                    && (is_simple || matches!(self.protocol, BenchProtocol::Postgres)),
                 "mix",
                 "`cas` needs the bundled store, Redis or etcd",
             ),
@@ -168,7 +170,7 @@ impl Benchmark {
             ),
         ];
         let refusal = refusals.into_iter().find(|(applies, ..)| *applies);
-        refusal.map_or(Ok(()), |(_, key, why)| Err(Mistake::at(steps!["bench", key], why)))
+        refusal.map_or(Ok(()), |(_, key, why)| Err(ValidationError::at(steps!["bench", key], why)))
     }
 }
 
@@ -186,9 +188,12 @@ fn within<T: Copy + Ord + std::fmt::Debug>(
     value: T,
     least: T,
     most: T,
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     if (least..=most).contains(&value) {
         return Ok(());
     }
-    Err(Mistake::at(steps!["bench", key], format!("must be {least:?} to {most:?}, not {value:?}")))
+    Err(ValidationError::at(
+        steps!["bench", key],
+        format!("must be {least:?} to {most:?}, not {value:?}"),
+    ))
 }

@@ -22,7 +22,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::suite::store_options::{Keyspace, Level};
-use crate::plan::suite::{Mistake, Step, Suite, known_nodes};
+use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
 
 /// The largest weight that a node accepts.
 pub(crate) const WEIGHT_MAX: u32 = 1_000;
@@ -106,9 +106,9 @@ pub(crate) struct InvalidConfiguration {
 
 impl InvalidConfiguration {
     /// Returns the mistake for a document in which the keyspaces are at this path.
-    pub(crate) fn below(self, keyspaces: &[Step]) -> Mistake {
+    pub(crate) fn below(self, keyspaces: &[Step]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
-        Mistake::at(&[keyspaces, &field].concat(), self.message)
+        ValidationError::at(&[keyspaces, &field].concat(), self.message)
     }
 }
 
@@ -196,14 +196,14 @@ pub(crate) fn validate_weights(
     suite: &Suite,
     weights: &Weights,
     at: &[Step],
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
         let at = [at, &[node.as_str().into()]].concat();
         known_nodes(suite, std::slice::from_ref(node), &at)
             .map_err(|mistake| mistake.up_to(&at))?;
         if weight > WEIGHT_MAX {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(Mistake::at(&at, message));
+            return Err(ValidationError::at(&at, message));
         }
         Ok(())
     })

@@ -6,7 +6,7 @@ use super::{Act, Membership, Pace, ProcessSpec, ScenarioAct, Scene, TimedAct};
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
-use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::suite::{Step, Suite, ValidationError};
 
 /// A fault in a suite or in a plan.
 pub(crate) trait AnyFault {
@@ -14,7 +14,7 @@ pub(crate) trait AnyFault {
     fn has(&self, tag: Tag) -> bool;
 
     /// Checks the fault whose path in its file is `at`.
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake>;
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError>;
 
     fn changes_members(&self) -> bool {
         self.has(Tag::ChangesMembers)

@@ -9,7 +9,7 @@ use rand::seq::SliceRandom;
 use super::selector::{Bindings, Selector, State, leader_role, require_leader};
 use super::{Act, FaultAct, FaultOptions, FaultSpec, ProcessSpec};
 use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::suite::{Step, Suite, ValidationError};
 
 /// An entry of a suite with names of nodes in place of its selectors.
 pub(crate) struct BoundSpec {
@@ -28,7 +28,7 @@ impl BoundSpec {
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
         at: &[Step],
-    ) -> Result<BoundSpec, Mistake> {
+    ) -> Result<BoundSpec, ValidationError> {
         let words = entry.selector_words();
         let mut bindings = Bindings::new(suite.node_names(), &words, suite);
         if words.iter().all(|it| Selector::parse(it).state().is_none()) {
@@ -62,7 +62,7 @@ fn validate_selector(
     bindings: &Bindings,
     suite: &Suite,
     at: &[Step],
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
     let why = match Selector::parse(word) {
         Selector::State(State::First | State::Second | State::NewLeader, _) => {
@@ -81,7 +81,7 @@ fn validate_selector(
             "may include the leader; use `follower`, `followers` or `others`".to_owned()
         }
     };
-    Err(Mistake::at(at, format!("`{word}` {why}")))
+    Err(ValidationError::at(at, format!("`{word}` {why}")))
 }
 
 impl FaultSpec {
@@ -106,16 +106,24 @@ impl Act {
 
 impl PlannedFault {
     /// Returns the nodes among which its leader is looked for.
-    pub(crate) fn electorate(&self, suite: &Suite, at: &[Step]) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn electorate(
+        &self,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<Vec<String>, ValidationError> {
         self.role
             .as_ref()
             .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, at))
     }
 
-    pub(crate) fn validate_leader(&self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate_leader(
+        &self,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<(), ValidationError> {
         let Some(placeholder) = &self.leader else { return Ok(()) };
         if !self.electorate(suite, at)?.contains(placeholder) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 at,
                 format!("its `leader` {placeholder} is not in the cluster, or not in its `role`"),
             ));
@@ -146,7 +154,7 @@ mod tests {
 
     use super::*;
     use crate::plan::Plan;
-    use crate::plan::fault::Rot;
+    use crate::plan::fault::CorruptionAct;
 
     fn suite(faults: &str) -> Result<Suite, String> {
         let text = format!(
@@ -170,7 +178,9 @@ mod tests {
             for leader in plan.suite.node_names() {
                 let aimed = fault.aimed_at(&leader);
                 match &aimed.act {
-                    Act::Wipe(node) | Act::Damage(Rot { node, .. }) => assert_eq!(*node, leader),
+                    Act::Wipe(node) | Act::Corruption(CorruptionAct { node, .. }) => {
+                        assert_eq!(*node, leader)
+                    }
                     Act::Kill(nodes) => assert!(nodes.contains(&leader) && nodes.len() == 2),
                     act => {
                         let sides = act.sides().expect("halves");

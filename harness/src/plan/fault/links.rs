@@ -13,7 +13,7 @@ use crate::plan::fault::FaultAct;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::shuffled;
-use crate::plan::suite::{Mistake, Step, Suite, known_nodes};
+use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -26,12 +26,12 @@ pub struct Impaired {
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
-        return Err(Mistake::at(at, "has no effect on packets"));
+        return Err(ValidationError::at(at, "has no effect on packets"));
     }
     let below = |name: &str| [at, &[name.into()]].concat();
-    how.validate().map_err(|nonsense| Mistake::at(&below(nonsense.part), nonsense.why))
+    how.validate().map_err(|nonsense| ValidationError::at(&below(nonsense.part), nonsense.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -66,12 +66,12 @@ impl Shape {
 }
 
 /// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
-fn have_datacentres(shapes: &[Shape], suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+fn have_datacentres(shapes: &[Shape], suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
     let number = shapes.iter().position(|shape| *shape == Shape::Datacentre);
     let Some(number) = number.filter(|_| suite.cluster.datacentres.len() < 2) else {
         return Ok(());
     };
-    Err(Mistake::at(&[at, &[number.into()]].concat(), "needs at least two data centres")
+    Err(ValidationError::at(&[at, &[number.into()]].concat(), "needs at least two data centres")
         .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"))
 }
 
@@ -156,29 +156,35 @@ impl<'a> LinkSelection<'a> {
         shapes_key: &str,
         suite: &Suite,
         at: &[Step],
-    ) -> Result<(), Mistake> {
+    ) -> Result<(), ValidationError> {
         let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups, .. } = self;
         let below = |key: &str| [at, &[key.into()]].concat();
         if self.clients {
             if !groups.is_empty() || !shapes.is_empty() {
                 let other = if groups.is_empty() { shapes_key } else { "groups" };
-                return Err(Mistake::at(at, format!("takes `clients` or `{other}`, not both"))
-                    .help("`nodes` selects the nodes whose clients are affected"));
+                return Err(ValidationError::at(
+                    at,
+                    format!("takes `clients` or `{other}`, not both"),
+                )
+                .help("`nodes` selects the nodes whose clients are affected"));
             }
             if !suite.cluster.hosts.is_empty() {
-                return Err(Mistake::at(&below("clients"), "needs all nodes on this machine"));
+                return Err(ValidationError::at(
+                    &below("clients"),
+                    "needs all nodes on this machine",
+                ));
             }
             return Ok(());
         }
         if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(at, "a single node has no links"));
+            return Err(ValidationError::at(at, "a single node has no links"));
         }
         if !groups.is_empty() && (!shapes.is_empty() || !nodes.is_empty()) {
             let other = if nodes.is_empty() { shapes_key } else { "nodes" };
-            return Err(Mistake::at(at, format!("takes `{other}` or `groups`, not both")));
+            return Err(ValidationError::at(at, format!("takes `{other}` or `groups`, not both")));
         }
         if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 &below("at-once"),
                 "has no effect, because the shape or the groups decide the sides",
             ));
@@ -207,7 +213,10 @@ impl<'a> LinkSelection<'a> {
                 }
                 _ => continue,
             };
-            return Err(Mistake::at(&[&below(shapes_key)[..], &[index.into()]].concat(), why));
+            return Err(ValidationError::at(
+                &[&below(shapes_key)[..], &[index.into()]].concat(),
+                why,
+            ));
         }
         have_datacentres(shapes, suite, &below(shapes_key))?;
         groups_are_apart(suite, groups, &below("groups"))
@@ -312,19 +321,26 @@ pub(crate) fn link_selectors<'a>(
     [("nodes", nodes)].into_iter().chain(groups.iter_mut().map(|it| ("groups", it))).collect()
 }
 
-fn groups_are_apart(suite: &Suite, groups: &[Vec<String>], at: &[Step]) -> Result<(), Mistake> {
+fn groups_are_apart(
+    suite: &Suite,
+    groups: &[Vec<String>],
+    at: &[Step],
+) -> Result<(), ValidationError> {
     if groups.len() == 1 {
-        return Err(Mistake::at(at, "a partition needs at least two groups"));
+        return Err(ValidationError::at(at, "a partition needs at least two groups"));
     }
     let mut seen = std::collections::BTreeSet::new();
     for (number, group) in groups.iter().enumerate() {
         let at = [at, &[number.into()]].concat();
         if group.is_empty() {
-            return Err(Mistake::at(&at, "names no node"));
+            return Err(ValidationError::at(&at, "names no node"));
         }
         known_nodes(suite, group, &at)?;
         if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            return Err(Mistake::at(&at, format!("node `{twice}` appears in the groups twice")));
+            return Err(ValidationError::at(
+                &at,
+                format!("node `{twice}` appears in the groups twice"),
+            ));
         }
     }
     Ok(())

@@ -10,7 +10,7 @@ use std::time::Duration;
 use rand::rngs::ChaCha8Rng;
 
 use crate::plan::around;
-use crate::plan::suite::{DURATION_MAX, Mistake, Phases, Step, Suite};
+use crate::plan::suite::{DURATION_MAX, Phases, Step, Suite, ValidationError};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
@@ -155,22 +155,22 @@ impl Pace {
 
     /// Refuses times that do not fit the faults phase, because such a fault would never be
     /// injected.
-    pub(crate) fn validate(self, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate(self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
         if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
             let message = "needs exactly one of `every`, `at` and `after-operations`";
-            return Err(Mistake::at(at, message).help(
+            return Err(ValidationError::at(at, message).help(
                 "every: 2s repeats the fault; at: 2s injects it once, 2 s into the faults phase",
             ));
         }
         if self.lasting < FAULT_MIN {
             let message = format!("is too short to have an effect: at least {FAULT_MIN:?}");
-            return Err(Mistake::at(&below("lasting"), message));
+            return Err(ValidationError::at(&below("lasting"), message));
         }
         if self.every.is_some_and(|every| every + self.lasting < ROUND_MIN) {
             let message = format!("repeats more often than every {ROUND_MIN:?}");
-            return Err(Mistake::at(&below("every"), message));
+            return Err(ValidationError::at(&below("every"), message));
         }
         let begin = self.every.or(self.at);
         for (name, duration) in
@@ -178,7 +178,7 @@ impl Pace {
         {
             if duration.is_some_and(|duration| duration > DURATION_MAX) {
                 let message = format!("is longer than any run ({DURATION_MAX:?})");
-                return Err(Mistake::at(&below(name), message));
+                return Err(ValidationError::at(&below(name), message));
             }
         }
         let phase = suite.phases.faults;
@@ -190,9 +190,8 @@ impl Pace {
         };
         if room > phase {
             let message = format!("{words} is {room:?}: longer than the faults phase ({phase:?})");
-            return Err(
-                Mistake::at(at, message).help("raise phases.faults, or lower every or lasting")
-            );
+            return Err(ValidationError::at(at, message)
+                .help("raise phases.faults, or lower every or lasting"));
         }
         Ok(())
     }

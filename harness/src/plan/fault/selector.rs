@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::{FaultOptions, FaultSpec};
-use crate::plan::suite::{Mistake, Step, Suite, lacks};
+use crate::plan::suite::{Step, Suite, ValidationError, lacks};
 use crate::plan::targets::Capability;
 
 /// One word in a list of nodes.
@@ -73,11 +73,11 @@ pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
-    Err(Mistake::at(at, lacks(suite, Capability::Leader))
+    Err(ValidationError::at(at, lacks(suite, Capability::Leader))
         .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
 }
 
@@ -118,12 +118,12 @@ impl Bindings {
         words: &[String],
         suite: &Suite,
         at: &[Step],
-    ) -> Result<Vec<String>, Mistake> {
+    ) -> Result<Vec<String>, ValidationError> {
         let mut nodes = Vec::new();
         for (index, word) in words.iter().enumerate() {
             let at = &[at, &[index.into()]].concat();
             if words[..index].contains(word) {
-                return Err(Mistake::at(at, format!("node `{word}` is named twice")));
+                return Err(ValidationError::at(at, format!("node `{word}` is named twice")));
             }
             nodes.extend(self.resolve(word, suite, at)?);
         }
@@ -136,7 +136,7 @@ impl Bindings {
         spec: &FaultSpec,
         suite: &Suite,
         at: &[Step],
-    ) -> Result<FaultSpec, Mistake> {
+    ) -> Result<FaultSpec, ValidationError> {
         let mut bound = spec.clone();
         for (index, (key, words)) in bound.selectors().into_iter().enumerate() {
             let mut at = [at, &[key.into()]].concat();
@@ -146,7 +146,12 @@ impl Bindings {
         Ok(bound)
     }
 
-    fn resolve(&self, word: &str, suite: &Suite, at: &[Step]) -> Result<Vec<String>, Mistake> {
+    fn resolve(
+        &self,
+        word: &str,
+        suite: &Suite,
+        at: &[Step],
+    ) -> Result<Vec<String>, ValidationError> {
         let (state, role) = match Selector::parse(word) {
             Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
                 return Ok(vec![name.to_owned()]);
@@ -155,7 +160,9 @@ impl Bindings {
                 let nodes = suite.node_names().join(", ");
                 let help =
                     format!("use {nodes}, role:NAME, leader, follower, followers, others or all");
-                return Err(Mistake::at(at, format!("there is no node `{name}`")).help(help));
+                return Err(
+                    ValidationError::at(at, format!("there is no node `{name}`")).help(help)
+                );
             }
             Selector::Role(role) => return suite.nodes_of_role(role, at),
             Selector::All => return Ok(self.all.clone()),
@@ -165,7 +172,7 @@ impl Bindings {
             && !self.order.iter().all(|it| nodes.contains(it))
         {
             let message = format!("`{word}` is in another role than the entry's other selectors");
-            return Err(Mistake::at(at, message).help("use one entry for each role"));
+            return Err(ValidationError::at(at, message).help("use one entry for each role"));
         }
         let nodes = match state {
             State::Leader | State::First => self.order.get(..1),
@@ -174,11 +181,15 @@ impl Bindings {
             State::Others => self.order.get(2..),
             State::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             State::NewLeader => {
-                return Err(Mistake::at(at, "`new-leader` needs an earlier `await: new-leader`"));
+                return Err(ValidationError::at(
+                    at,
+                    "`new-leader` needs an earlier `await: new-leader`",
+                ));
             }
         };
-        let too_few =
-            || Mistake::at(at, format!("`{word}` needs more than {} nodes", self.order.len()));
+        let too_few = || {
+            ValidationError::at(at, format!("`{word}` needs more than {} nodes", self.order.len()))
+        };
         nodes.filter(|it| !it.is_empty()).map(<[_]>::to_vec).ok_or_else(too_few)
     }
 }

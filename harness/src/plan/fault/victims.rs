@@ -14,7 +14,7 @@ use super::pace::fault_options;
 use super::{Act, Pace, Scene, TimedAct};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::shuffled;
-use crate::plan::suite::{Mistake, Step, Suite};
+use crate::plan::suite::{Step, Suite, ValidationError};
 
 fault_options! {
     /// Parameters of faults that kill or stop processes.
@@ -61,9 +61,9 @@ impl ProcessSpec {
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub(crate) fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    pub(crate) fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 at,
                 "a single node has no replica from which to recover its data",
             ));

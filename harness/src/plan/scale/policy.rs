@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::load::Load;
 use crate::plan::schema::values::DurationText;
-use crate::plan::suite::{DURATION_MAX, Mistake, steps};
+use crate::plan::suite::{DURATION_MAX, ValidationError, steps};
 
 /// The shortest interval between two looks at the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
@@ -150,13 +150,16 @@ impl Policy {
     }
 
     /// Returns the first contradiction in this policy, with its path from the policy on.
-    pub(crate) fn validate(&self) -> Result<(), Mistake> {
+    pub(crate) fn validate(&self) -> Result<(), ValidationError> {
         if self.min == 0 {
-            return Err(Mistake::at(steps!["min"], "a cluster has at least 1 member, not 0"));
+            return Err(ValidationError::at(
+                steps!["min"],
+                "a cluster has at least 1 member, not 0",
+            ));
         }
         if self.min > self.max {
             let message = format!("is above max: {} > {}", self.min, self.max);
-            return Err(Mistake::at(steps!["min"], message));
+            return Err(ValidationError::at(steps!["min"], message));
         }
         let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| Thresholds {
             grow: grow.as_secs_f64(),
@@ -164,7 +167,7 @@ impl Policy {
         });
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
         if all.iter().all(|(_, thresholds)| thresholds.is_none()) {
-            return Err(Mistake::at(&[], "has no thresholds")
+            return Err(ValidationError::at(&[], "has no thresholds")
                 .help("add thresholds, such as operations: { grow: 1000, shrink: 400 }"));
         }
         for (name, thresholds) in all {
@@ -172,22 +175,22 @@ impl Policy {
             for (key, value) in [("grow", grow), ("shrink", shrink)] {
                 if !(value.is_finite() && value >= 0.0) {
                     let message = format!("must be a non-negative number, not {value}");
-                    return Err(Mistake::at(steps![name, key], message));
+                    return Err(ValidationError::at(steps![name, key], message));
                 }
             }
             if shrink >= grow {
                 let message = "must be below `grow`, or the cluster would oscillate";
-                return Err(Mistake::at(steps![name, "shrink"], message));
+                return Err(ValidationError::at(steps![name, "shrink"], message));
             }
         }
         let times = [("every", self.every), ("for", self.lasting), ("pause", self.pause)];
         if let Some((name, _)) = times.iter().find(|(_, time)| *time > DURATION_MAX) {
             let message = format!("must be at most {DURATION_MAX:?}");
-            return Err(Mistake::at(steps![*name], message));
+            return Err(ValidationError::at(steps![*name], message));
         }
         if self.every < EVERY_MIN {
             let message = format!("must be at least {EVERY_MIN:?}");
-            return Err(Mistake::at(steps!["every"], message));
+            return Err(ValidationError::at(steps!["every"], message));
         }
         Ok(())
     }
@@ -203,7 +206,7 @@ mod tests {
     fn refused(from: &str, to: &str) -> String {
         assert!(SOUND.contains(from), "there is no `{from}` to replace");
         let policy: Policy = serde_yaml::from_str(&SOUND.replace(from, to)).expect("a policy");
-        let Mistake { path, message, .. } = policy.validate().expect_err("a mistake");
+        let ValidationError { path, message, .. } = policy.validate().expect_err("a mistake");
         format!("{}: {message}", display(&path))
     }
 

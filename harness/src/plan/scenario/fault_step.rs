@@ -14,7 +14,7 @@ use crate::plan::fault::{
     AnyFault, FaultAct, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window,
 };
 use crate::plan::seed::Seed;
-use crate::plan::suite::{Mistake, Suite};
+use crate::plan::suite::{Suite, ValidationError};
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
 const NOMINAL_DURATION: &str = "2m";
@@ -91,7 +91,7 @@ impl FaultStep {
         &mut self,
         bindings: &Bindings,
         suite: &Suite,
-    ) -> Result<(), Mistake> {
+    ) -> Result<(), ValidationError> {
         // Names, `new-leader` and the positions in the order of the members vary independently of each other.
         let family = |word: &String| Selector::parse(word).state().map(|it| it == State::NewLeader);
         let mut bound = self.bind(bindings, suite)?;
@@ -135,7 +135,7 @@ impl FaultStep {
         bindings: &Bindings,
         suite: &Suite,
         rng: &mut ChaCha8Rng,
-    ) -> Result<Vec<TimedAct>, Mistake> {
+    ) -> Result<Vec<TimedAct>, ValidationError> {
         Ok(self.draw_bound(&self.bind(bindings, suite)?, suite, rng))
     }
 
@@ -150,10 +150,17 @@ impl FaultStep {
     }
 
     /// Returns the validated fault with the nodes of one round.
-    pub(crate) fn bind(&self, bindings: &Bindings, suite: &Suite) -> Result<FaultSpec, Mistake> {
+    pub(crate) fn bind(
+        &self,
+        bindings: &Bindings,
+        suite: &Suite,
+    ) -> Result<FaultSpec, ValidationError> {
         let kind = self.spec.kind();
         if self.spec.has(Tag::HasSteps) {
-            return Err(Mistake::at(&[], format!("`{kind}` cannot be a step of another scenario")));
+            return Err(ValidationError::at(
+                &[],
+                format!("`{kind}` cannot be a step of another scenario"),
+            ));
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;
         let mut unlimited = suite.clone();

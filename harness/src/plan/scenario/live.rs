@@ -8,7 +8,7 @@ use super::{ScenarioAct, ScenarioStep};
 use crate::plan::Plan;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::fault::{AnyFault, FaultAct, Tag};
-use crate::plan::suite::{DURATION_MAX, Mistake, Suite};
+use crate::plan::suite::{DURATION_MAX, Suite, ValidationError};
 use crate::plan::through_yaml::parse_entry;
 
 /// The steps that a session has taken.
@@ -46,7 +46,7 @@ pub(crate) fn validate_together(
     steps: &[ScenarioStep],
     bindings: &Bindings,
     suite: &Suite,
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     let faults = steps.iter().filter_map(ScenarioStep::fault);
     for fault in
         faults.filter(|it| it.spec.has(Tag::KeepsCorruption) || it.spec.has(Tag::ChangesPlacement))

@@ -23,7 +23,7 @@ use crate::plan::fault::AnyFault;
 use crate::plan::fault::selector::{self, Bindings, Selector};
 use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
-use crate::plan::suite::{Mistake, Suite};
+use crate::plan::suite::{Suite, ValidationError};
 
 /// The name of the evidence that holds the round in which a scenario started a fault.
 pub(crate) const ROUND: &str = "scenario round";
@@ -149,9 +149,13 @@ pub(crate) struct Selection(
 );
 
 impl Selection {
-    pub(crate) fn nodes(&self, bindings: &Bindings, suite: &Suite) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn nodes(
+        &self,
+        bindings: &Bindings,
+        suite: &Suite,
+    ) -> Result<Vec<String>, ValidationError> {
         if self.0.is_empty() {
-            return Err(Mistake::at(&[], "names no node"));
+            return Err(ValidationError::at(&[], "names no node"));
         }
         bindings.select(&self.0, suite, &[])
     }
@@ -163,7 +167,7 @@ impl Trigger {
         &self,
         bindings: &Bindings,
         suite: &Suite,
-    ) -> Result<Vec<String>, Mistake> {
+    ) -> Result<Vec<String>, ValidationError> {
         match self {
             Trigger::LeaderOf(role) => suite.nodes_of_role(role, &[]),
             Trigger::NewLeaderOf(role) => {

@@ -5,7 +5,7 @@ use regex_lite::Regex;
 use super::{ScenarioStep, Trigger};
 use crate::plan::fault::selector::{Bindings, require_leader};
 use crate::plan::fault::{AnyFault, Tag};
-use crate::plan::suite::{DURATION_MAX, Mistake, Suite, steps};
+use crate::plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
 use crate::plan::targets::Capability;
 
 /// Checks `steps` for a round among `nodes`. The path of a mistake begins at the key `steps`.
@@ -13,12 +13,12 @@ pub(crate) fn validate(
     steps: &[ScenarioStep],
     nodes: Vec<String>,
     suite: &Suite,
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     let (mut bindings, mut active) = (super::bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
         let at = steps!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
-            .map_err(|it| Mistake { path: [&at[..], &it.path].concat(), ..it })?;
+            .map_err(|it| ValidationError { path: [&at[..], &it.path].concat(), ..it })?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
             let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
             bindings = Bindings { new_leader: bindings.new_leader, ..fresh };
@@ -29,7 +29,7 @@ pub(crate) fn validate(
         {
             let stop = ScenarioStep::Stop(fault.label.clone());
             if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     at,
                     "would be healed at once; add `lasting`, or a later `sleep` or `await`",
                 ));
@@ -45,8 +45,8 @@ pub(crate) fn validate_step<'s>(
     bindings: &mut Bindings,
     active: &mut Vec<&'s str>,
     suite: &Suite,
-) -> Result<(), Mistake> {
-    let refuse = |why: &str| Mistake::at(&[], why);
+) -> Result<(), ValidationError> {
+    let refuse = |why: &str| ValidationError::at(&[], why);
     if step.needs_leader() {
         require_leader(suite, &[])?;
     }

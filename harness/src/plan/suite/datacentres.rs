@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterSpec, Mistake, Placement, Step, Suite, known_nodes, steps};
+use super::{ClusterSpec, Placement, Step, Suite, ValidationError, known_nodes, steps};
 use crate::plan::configuration::Site;
 use crate::plan::fault::{Impaired, validate_impairment};
 use crate::plan::grudge::Grudge;
@@ -95,7 +95,7 @@ pub(crate) fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap
 }
 
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
-pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
     places(suite, &cluster.racks, steps!["cluster", "racks"])?;
@@ -104,11 +104,14 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         && let Some(node) = suite.node_names().iter().find(|node| !is_placed(node))
     {
         let message = format!("node `{node}` is in none of them");
-        return Err(Mistake::at(steps!["cluster", "datacentres"], message));
+        return Err(ValidationError::at(steps!["cluster", "datacentres"], message));
     }
     if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
-        return Err(Mistake::at(steps!["cluster", "wan"], "needs at least two data centres")
-            .help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
+        return Err(ValidationError::at(
+            steps!["cluster", "wan"],
+            "needs at least two data centres",
+        )
+        .help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
     cluster
         .permanent_impairments()
@@ -116,23 +119,23 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.
-fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), Mistake> {
+fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
         if !is_plain || !(1..=64).contains(&name.len()) {
             let message = format!("a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
-            return Err(Mistake::at(at, message));
+            return Err(ValidationError::at(at, message));
         }
         let at = [at, &[name.as_str().into()]].concat();
         if nodes.is_empty() {
-            return Err(Mistake::at(&at, "names no node"));
+            return Err(ValidationError::at(&at, "names no node"));
         }
         known_nodes(suite, nodes, &at)?;
         for (index, node) in nodes.iter().enumerate() {
             if let Some(other) = place_of.insert(node, name) {
                 let message = format!("node `{node}` is in `{other}` already");
-                return Err(Mistake::at(&[&at[..], &[index.into()]].concat(), message));
+                return Err(ValidationError::at(&[&at[..], &[index.into()]].concat(), message));
             }
         }
     }
@@ -140,7 +143,11 @@ fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), Mistake> {
 }
 
 /// Requires that the cluster has this data centre.
-pub(crate) fn known_datacentre(suite: &Suite, name: &str, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn known_datacentre(
+    suite: &Suite,
+    name: &str,
+    at: &[Step],
+) -> Result<(), ValidationError> {
     let centres = &suite.cluster.datacentres;
     if centres.contains_key(name) {
         return Ok(());
@@ -151,7 +158,7 @@ pub(crate) fn known_datacentre(suite: &Suite, name: &str, at: &[Step]) -> Result
     } else {
         format!("there are: {}", known.join(", "))
     };
-    Err(Mistake::at(at, format!("there is no data centre `{name}`")).help(help))
+    Err(ValidationError::at(at, format!("there is no data centre `{name}`")).help(help))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 
 use super::locate::{Step, locate};
 use super::store_options;
-use super::validate::Mistake;
+use super::validate::ValidationError;
 use crate::plan::aliases;
 
 /// A longer line is named, but not quoted.
@@ -45,7 +45,7 @@ impl SuiteError {
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
-    pub(crate) fn meaning(file: &str, text: &str, mut mistake: Mistake) -> SuiteError {
+    pub(crate) fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
         mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
         respell_aliases(text, &mut mistake.path);
         let (line, column) = nearest(text, &mistake.path);

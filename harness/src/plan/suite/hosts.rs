@@ -18,7 +18,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Mistake, Step, Suite, known_nodes, steps};
+use super::{Step, Suite, ValidationError, known_nodes, steps};
 use crate::plan::schema::values::{HostName, HostOrCommand};
 
 /// The forms of a host's name, for messages.
@@ -165,7 +165,7 @@ impl<'de> Deserialize<'de> for Host {
 }
 
 /// Requires a host of its own for each node or for none.
-pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
         return Ok(());
@@ -176,34 +176,41 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         validate_host(host, at)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
-            let mistake = Mistake::at(at, format!("is the host of {other} already"));
+            let mistake = ValidationError::at(at, format!("is the host of {other} already"));
             return Err(mistake.help(
                 "each node needs a host of its own, because partitions separate whole hosts",
             ));
         }
     }
     if let Some(node) = suite.node_names().iter().find(|node| !hosts.contains_key(*node)) {
-        let mistake = Mistake::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
+        let mistake =
+            ValidationError::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
         return Err(mistake.help("either all nodes run on hosts, or none"));
     }
     if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
-        return Err(Mistake::at(steps!["cluster", key], "links between hosts cannot be impaired"));
+        return Err(ValidationError::at(
+            steps!["cluster", key],
+            "links between hosts cannot be impaired",
+        ));
     }
     Ok(())
 }
 
-fn validate_host(host: &Host, at: &[Step]) -> Result<(), Mistake> {
+fn validate_host(host: &Host, at: &[Step]) -> Result<(), ValidationError> {
     let below = |key: &str| [at, &[key.into()]].concat();
     if let Via::Command(words) = &host.via {
         if words.is_empty() {
-            return Err(Mistake::at(&below("via"), "names no command"));
+            return Err(ValidationError::at(&below("via"), "names no command"));
         }
         if !host.options.is_empty() {
-            return Err(Mistake::at(&below("options"), "belong in the command of `via`"));
+            return Err(ValidationError::at(&below("options"), "belong in the command of `via`"));
         }
     }
     if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
-        return Err(Mistake::at(&below("directory"), "must be an absolute path on one line"));
+        return Err(ValidationError::at(
+            &below("directory"),
+            "must be an absolute path on one line",
+        ));
     }
     Ok(())
 }

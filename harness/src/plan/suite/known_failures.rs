@@ -9,7 +9,7 @@ use itertools::Itertools as _;
 use results::known::KnownFailure;
 use workloads::WorkloadSpec;
 
-use super::{Mistake, Suite, steps};
+use super::{Suite, ValidationError, steps};
 
 /// The checkers that no workload selects, and that can be unknown.
 const HARNESS_CHECKERS: [&str; 7] =
@@ -28,12 +28,13 @@ pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     }
 }
 
-pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
-        let mistake =
-            |key: &str, message: String| Mistake::at(steps!["known-failures", index, key], message);
+        let mistake = |key: &str, message: String| {
+            ValidationError::at(steps!["known-failures", index, key], message)
+        };
         let has_custom_checkers = workloads().any(|it| {
             matches!(it, WorkloadSpec::Registered(_)) || !it.checker_commands().is_empty()
         });
@@ -58,10 +59,11 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Validates the entries of a crash test that consists of commands.
-pub(crate) fn validate_without_server(entries: &[KnownFailure]) -> Result<(), Mistake> {
+pub(crate) fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
     for (index, entry) in entries.iter().enumerate() {
-        let mistake =
-            |key: &str, message: &str| Mistake::at(steps!["known-failures", index, key], message);
+        let mistake = |key: &str, message: &str| {
+            ValidationError::at(steps!["known-failures", index, key], message)
+        };
         if !entry.is_cause() {
             return Err(mistake(
                 "anomaly",

@@ -77,7 +77,7 @@ use store_options::{Bug, Keyspace, Sync};
 pub(crate) use target::lacks;
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
-    DURATION_MAX, Mistake, different_nodes, known_keyspace, known_nodes, steps, validate,
+    DURATION_MAX, ValidationError, different_nodes, known_keyspace, known_nodes, steps, validate,
     validate_cluster, validate_faults, validate_with_optional_workloads,
 };
 

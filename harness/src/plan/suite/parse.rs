@@ -2,7 +2,7 @@
 
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
-use super::{Mistake, Suite, SuiteError, known_failures, validate};
+use super::{Suite, SuiteError, ValidationError, known_failures, validate};
 use crate::plan::fault::FaultOptions;
 use crate::plan::references;
 
@@ -36,7 +36,7 @@ impl Suite {
         name: &str,
         text: &str,
         values: &Values,
-        validate: fn(&Suite) -> Result<(), Mistake>,
+        validate: fn(&Suite) -> Result<(), ValidationError>,
     ) -> Result<Suite, SuiteError> {
         let text = references::resolve(without_mark(text), yaml::BYTES_MAX);
         let text = &*variables::expand(name, &text, values)?;

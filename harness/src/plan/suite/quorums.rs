@@ -1,9 +1,9 @@
 //! Checks the quorums that a workload sets for its requests.
 
-use super::{Mistake, Suite, steps};
+use super::{Suite, ValidationError, steps};
 
 /// Refuses `r` and `w` of a workload, unless the target's client applies them.
-pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     for (index, load) in suite.workloads.iter().enumerate() {
         let workload = load.workload.build();
         let options = workload.client_options();
@@ -14,12 +14,14 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
             let quorums = target.deployment().quorums;
             if !quorums.per_request {
                 let message = "needs a target with `quorums.per-request`";
-                return Err(Mistake::at(at, message)
+                return Err(ValidationError::at(at, message)
                     .help("the bundled store has its quorums in `keyspaces`"));
             }
             let replicas = target.replicas(suite, workload.keyspace());
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
-            quorums.refuse(level, replicas).map_or(Ok(()), |why| Err(Mistake::at(at, why)))?;
+            quorums
+                .refuse(level, replicas)
+                .map_or(Ok(()), |why| Err(ValidationError::at(at, why)))?;
         }
     }
     Ok(())

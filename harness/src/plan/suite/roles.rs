@@ -2,7 +2,7 @@
 
 use itertools::Itertools as _;
 
-use super::{Mistake, NODES_MAX, Placement, Step, Suite, different_nodes, steps};
+use super::{NODES_MAX, Placement, Step, Suite, ValidationError, different_nodes, steps};
 use crate::plan::targets::NodeGroup;
 
 impl Suite {
@@ -42,18 +42,22 @@ impl Suite {
         nodes
     }
 
-    pub(crate) fn nodes_of_role(&self, name: &str, at: &[Step]) -> Result<Vec<String>, Mistake> {
+    pub(crate) fn nodes_of_role(
+        &self,
+        name: &str,
+        at: &[Step],
+    ) -> Result<Vec<String>, ValidationError> {
         let roles = self.roles();
         roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
             let known = roles.iter().map(|it| &it.name).join(", ");
-            Mistake::at(at, format!("there is no role `{name}`"))
+            ValidationError::at(at, format!("there is no role `{name}`"))
                 .help(format!("cluster.target.roles has [{known}]"))
         })
     }
 }
 
 /// Checks that every node has exactly one role, if the target has roles.
-pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|it| validate_image(it, suite))?;
@@ -63,16 +67,19 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
             || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
         {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 &below("name"),
                 "must consist of letters, digits, `-` and `_`",
             ));
         }
         if !name.is_empty() && roles[..index].iter().any(|it| it.name == *name) {
-            return Err(Mistake::at(&below("name"), format!("two roles are named `{name}`")));
+            return Err(ValidationError::at(
+                &below("name"),
+                format!("two roles are named `{name}`"),
+            ));
         }
         if nodes.is_empty() {
-            return Err(Mistake::at(&below("nodes"), "names no node"));
+            return Err(ValidationError::at(&below("nodes"), "names no node"));
         }
         if !role.receives_faults() {
             validate_support_nodes(suite, nodes, &below("nodes"))?;
@@ -80,10 +87,10 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         }
         different_nodes(suite, nodes, &below("nodes"))?;
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
-            return Err(Mistake::at(&below("nodes"), format!("{node} already has a role")));
+            return Err(ValidationError::at(&below("nodes"), format!("{node} already has a role")));
         }
         if !suite.member_names().iter().any(|it| nodes.contains(it)) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 &below("nodes"),
                 "has only spare nodes, which have no members to join",
             ));
@@ -91,33 +98,40 @@ pub(super) fn validate(suite: &Suite) -> Result<(), Mistake> {
         unassigned.retain(|it| !nodes.contains(it));
     }
     if let Some(node) = unassigned.first() {
-        return Err(Mistake::at(at, format!("{node} has no role")));
+        return Err(ValidationError::at(at, format!("{node} has no role")));
     }
     if !roles.iter().any(|it| it.serves_clients) {
-        return Err(Mistake::at(at, "no role serves clients"));
+        return Err(ValidationError::at(at, "no role serves clients"));
     }
     Ok(())
 }
 
-fn validate_support_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), Mistake> {
+fn validate_support_nodes(
+    suite: &Suite,
+    nodes: &[String],
+    at: &[Step],
+) -> Result<(), ValidationError> {
     if !suite.cluster.hosts.is_empty() || !suite.cluster.database().is_sandboxed() {
-        return Err(Mistake::at(
+        return Err(ValidationError::at(
             at,
             "a role without faults needs network namespaces on this machine",
         ));
     }
     let all = [suite.node_names(), suite.support_names()].concat();
     if all.len() > NODES_MAX {
-        return Err(Mistake::at(at, format!("there are more than {NODES_MAX} nodes in all")));
+        return Err(ValidationError::at(
+            at,
+            format!("there are more than {NODES_MAX} nodes in all"),
+        ));
     }
     for node in nodes {
         if node.trim_matches('.').is_empty()
             || !node.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
         {
-            return Err(Mistake::at(at, format!("`{node}` cannot name a directory")));
+            return Err(ValidationError::at(at, format!("`{node}` cannot name a directory")));
         }
         if all.iter().filter(|it| *it == node).count() > 1 {
-            return Err(Mistake::at(at, format!("there is another node {node}"))
+            return Err(ValidationError::at(at, format!("there is another node {node}"))
                 .help("`cluster.nodes` counts only the nodes that get faults; lower it, or use another name"));
         }
     }
@@ -129,7 +143,7 @@ pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,
     at: &[Step],
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     if let Placement::Role(name) = placement {
         suite.nodes_of_role(name, at)?;
     }
@@ -141,16 +155,19 @@ pub(crate) fn require_client_nodes(
     serving: &[String],
     nodes: &[String],
     at: &[Step],
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     match nodes.iter().find(|it| !serving.contains(it)) {
-        Some(node) => Err(Mistake::at(at, format!("{node} has a role with `clients: false`"))),
-        None if nodes.is_empty() => Err(Mistake::at(at, "has no node that serves clients")),
+        Some(node) => {
+            Err(ValidationError::at(at, format!("{node} has a role with `clients: false`")))
+        }
+        None if nodes.is_empty() => Err(ValidationError::at(at, "has no node that serves clients")),
         None => Ok(()),
     }
 }
 
-fn validate_image(group: &NodeGroup, suite: &Suite) -> Result<(), Mistake> {
-    let refuse = |key: &str, message| Err(Mistake::at(steps!["cluster", "target", key], message));
+fn validate_image(group: &NodeGroup, suite: &Suite) -> Result<(), ValidationError> {
+    let refuse =
+        |key: &str, message| Err(ValidationError::at(steps!["cluster", "target", key], message));
     match (&group.image, &group.volume) {
         (None, Some(_)) => refuse("volume", "has no effect without `image`"),
         (Some(_), _) if !suite.cluster.hosts.is_empty() => {

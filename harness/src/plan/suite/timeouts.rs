@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DURATION_MAX, Mistake, Suite, maybe_duration, one_second, steps};
+use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
 use crate::plan::fault::{AnyFault, Tag};
 use crate::plan::schema::values::DurationText;
 use crate::plan::targets::Capability;
@@ -117,7 +117,7 @@ impl Timeouts {
         *self == Timeouts::default()
     }
 
-    pub(crate) fn validate(&self) -> Result<(), Mistake> {
+    pub(crate) fn validate(&self) -> Result<(), ValidationError> {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];
@@ -131,7 +131,7 @@ impl Timeouts {
             recovery,
         ]) {
             if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-                return Err(Mistake::at(
+                return Err(ValidationError::at(
                     steps!["timeouts", name],
                     "must be above zero and at most 7 days",
                 ));

@@ -25,43 +25,43 @@ pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 /// A value that a suite may not have, with its path.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct Mistake {
+pub struct ValidationError {
     pub(crate) path: Vec<Step>,
     pub(crate) message: String,
     pub(crate) help: Option<String>,
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for ValidationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", display(&self.path), self.message)
     }
 }
 
-impl std::error::Error for Mistake {}
+impl std::error::Error for ValidationError {}
 
-impl Mistake {
+impl ValidationError {
     /// Returns a mistake at the suite's key `path`, such as `cluster.nodes`.
-    pub fn new(path: &str, message: impl Into<String>) -> Mistake {
-        Mistake::at(&path.split('.').map(Step::from).collect::<Vec<_>>(), message)
+    pub fn new(path: &str, message: impl Into<String>) -> ValidationError {
+        ValidationError::at(&path.split('.').map(Step::from).collect::<Vec<_>>(), message)
     }
 
-    pub(crate) fn at(path: &[Step], message: impl Into<String>) -> Mistake {
-        Mistake { path: path.to_vec(), message: message.into(), help: None }
+    pub(crate) fn at(path: &[Step], message: impl Into<String>) -> ValidationError {
+        ValidationError { path: path.to_vec(), message: message.into(), help: None }
     }
 
     /// Returns the mistake for a document that has this one under `key`.
-    pub(crate) fn below(mut self, key: &str) -> Mistake {
+    pub(crate) fn below(mut self, key: &str) -> ValidationError {
         self.path.insert(0, key.into());
         self
     }
 
     /// Returns the mistake with a path no longer than `path`.
-    pub(crate) fn up_to(mut self, path: &[Step]) -> Mistake {
+    pub(crate) fn up_to(mut self, path: &[Step]) -> ValidationError {
         self.path.truncate(path.len());
         self
     }
 
-    pub(crate) fn help(mut self, help: impl Into<String>) -> Mistake {
+    pub(crate) fn help(mut self, help: impl Into<String>) -> ValidationError {
         self.help = Some(help.into());
         self
     }
@@ -73,10 +73,10 @@ macro_rules! steps {
 pub(crate) use steps;
 
 /// Returns the first mistake found, in the order of the file.
-pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
+pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
-        return Err(Mistake::at(
+        return Err(ValidationError::at(
             steps!["workloads"],
             "without a workload there is nothing to check",
         ));
@@ -85,11 +85,11 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Validates the suite of a plan or of `schism up`. A run without a workload is never valid.
-pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mistake> {
+pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
         let message = format!("have more than {ALL_CLIENTS_MAX} clients in all");
-        return Err(Mistake::at(steps!["workloads"], message));
+        return Err(ValidationError::at(steps!["workloads"], message));
     }
     validate_cluster(suite)?;
     workloads(suite)?;
@@ -97,16 +97,17 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mist
     phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-        return Err(Mistake::at(
+        return Err(ValidationError::at(
             steps!["must-elect-within"],
             "must be above zero and at most 7 days",
         ));
     }
     if suite.background_work.is_some_and(|it| it > DURATION_MAX) {
-        return Err(Mistake::at(steps!["background-work"], "must be at most 7 days"));
+        return Err(ValidationError::at(steps!["background-work"], "must be at most 7 days"));
     }
     if suite.must_recover && !suite.expects_recovery() {
-        let mistake = Mistake::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
+        let mistake =
+            ValidationError::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
         return Err(mistake.help("remove one of the two"));
     }
     scale(suite)?;
@@ -116,7 +117,7 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Mist
 }
 
 /// Checks a valid suite whose faults or phases have changed.
-pub(crate) fn validate_faults(suite: &Suite) -> Result<(), Mistake> {
+pub(crate) fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     // Only a target of another crate may refuse faults here. The templates of the others take long to check.
     if suite.cluster.database().protocol().is_none() {
         cluster(suite)?;
@@ -126,34 +127,39 @@ pub(crate) fn validate_faults(suite: &Suite) -> Result<(), Mistake> {
     faults(suite)
 }
 
-fn explore_workloads(suite: &Suite) -> Result<(), Mistake> {
+fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, load)| {
         let (workloads, explore_workloads) = (vec![load.clone()], Vec::new());
         let result =
             validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
-        result.map_err(|it| Mistake { path: steps!["explore-workloads", index].to_vec(), ..it })
+        result.map_err(|it| ValidationError {
+            path: steps!["explore-workloads", index].to_vec(),
+            ..it
+        })
     })
 }
 
 /// Checks all that is needed to start the cluster.
-pub(crate) fn validate_cluster(suite: &Suite) -> Result<(), Mistake> {
+pub(crate) fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
     name(&suite.suite)?;
     target(suite)?;
     cluster(suite)
 }
 
 /// Checks the name, because it becomes the name of a directory.
-fn name(name: &str) -> Result<(), Mistake> {
+fn name(name: &str) -> Result<(), ValidationError> {
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || !name.chars().all(plain) {
         let message = format!("`{name}` cannot name a run directory");
-        return Err(Mistake::at(steps!["suite"], message).help("use letters, digits, `-` and `_`"));
+        return Err(
+            ValidationError::at(steps!["suite"], message).help("use letters, digits, `-` and `_`")
+        );
     }
     Ok(())
 }
 
 /// Checks the target, and that everything else in the suite can be had with it.
-fn target(suite: &Suite) -> Result<(), Mistake> {
+fn target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.resolve_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
     let name = target.name();
@@ -165,15 +171,17 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
     if let Some((path, _, needed)) =
         keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
     {
-        return Err(Mistake::at(
+        return Err(ValidationError::at(
             path,
             format!("needs a target with {}, not {name}", needed.description()),
         ));
     }
     for (index, load) in suite.workloads.iter().enumerate() {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.driver(), &[]) {
-            let mistake =
-                Mistake::at(steps!["workloads", index, "workload"], format!("{name}: {error}"));
+            let mistake = ValidationError::at(
+                steps!["workloads", index, "workload"],
+                format!("{name}: {error}"),
+            );
             return Err(mistake.help(if suite.cluster.own_target().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
             } else {
@@ -184,19 +192,21 @@ fn target(suite: &Suite) -> Result<(), Mistake> {
     Ok(())
 }
 
-fn cluster(suite: &Suite) -> Result<(), Mistake> {
+fn cluster(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.nodes == 0 || cluster.nodes > NODES_MAX {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
-        return Err(Mistake::at(steps!["cluster", "nodes"], message));
+        return Err(ValidationError::at(steps!["cluster", "nodes"], message));
     }
     if cluster.nodes != suite.node_names().len() {
         let message = format!("the target has the nodes {}", suite.node_names().join(", "));
-        return Err(Mistake::at(steps!["cluster", "nodes"], message).help("leave `nodes` out"));
+        return Err(
+            ValidationError::at(steps!["cluster", "nodes"], message).help("leave `nodes` out")
+        );
     }
     if cluster.spares >= cluster.nodes {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
-        return Err(Mistake::at(steps!["cluster", "spares"], message));
+        return Err(ValidationError::at(steps!["cluster", "spares"], message));
     }
     roles::validate(suite)?;
     datacentres::validate(suite)?;
@@ -215,7 +225,7 @@ fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> 
     }
 }
 
-fn workloads(suite: &Suite) -> Result<(), Mistake> {
+fn workloads(suite: &Suite) -> Result<(), ValidationError> {
     let mut taken = BTreeSet::new();
     for (index, load) in suite.workloads.iter().enumerate() {
         let spec = &load.workload;
@@ -228,48 +238,50 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
         }
         if !taken.insert(keyspace) {
             let message = format!("keyspace `{keyspace}` already has a workload");
-            return Err(Mistake::at(at, message).help("give each workload a keyspace of its own"));
+            return Err(
+                ValidationError::at(at, message).help("give each workload a keyspace of its own")
+            );
         }
-        spec.validate().map_err(|error| Mistake::at(at, error.to_string()))?;
+        spec.validate().map_err(|error| ValidationError::at(at, error.to_string()))?;
         if matches!(spec.without_command(), WorkloadSpec::TestTemplate(it) if it.is_in_containers())
             && (spec != spec.without_command()
                 || suite.all_groups().iter().all(|it| it.image.is_none()))
         {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 at,
                 "needs `directory`, or else nodes in images and no `check-command`",
             ));
         }
         if load.clients == 0 || load.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
-            return Err(Mistake::at(steps!["workloads", index, "clients"], message));
+            return Err(ValidationError::at(steps!["workloads", index, "clients"], message));
         }
         if let Some(message) = load.abandon.and_then(|share| abandon_mistake(spec, share)) {
-            return Err(Mistake::at(steps!["workloads", index, "abandon"], message));
+            return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
         }
         if load.timeout.is_zero() {
             let message = "must be greater than zero";
-            return Err(Mistake::at(steps!["workloads", index, "timeout"], message));
+            return Err(ValidationError::at(steps!["workloads", index, "timeout"], message));
         }
         if let Some(message) = load.rate.as_ref().and_then(Rate::mistake) {
-            return Err(Mistake::at(steps!["workloads", index, "rate"], message));
+            return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
         }
         if load.arrival_process() != ArrivalProcess::ClosedLoop {
             let at = steps!["workloads", index, "arrivals"];
             let Some(rate) = &load.rate else {
                 let message = "needs a `rate` to schedule operations";
-                return Err(Mistake::at(at, message));
+                return Err(ValidationError::at(at, message));
             };
             if rate.highest() > HIGHEST_OPEN {
                 let message =
                     format!("needs a `rate` of at most {HIGHEST_OPEN} operations per second");
-                return Err(Mistake::at(at, message));
+                return Err(ValidationError::at(at, message));
             }
         }
         if let Placement::Nodes(nodes) = &load.placement {
             let at = steps!["workloads", index, "placement", "nodes"];
             if nodes.is_empty() {
-                return Err(Mistake::at(at, "names no node"));
+                return Err(ValidationError::at(at, "names no node"));
             }
             known_nodes(suite, nodes, at)?;
         }
@@ -281,7 +293,7 @@ fn workloads(suite: &Suite) -> Result<(), Mistake> {
     Ok(())
 }
 
-fn phases(suite: &Suite) -> Result<(), Mistake> {
+fn phases(suite: &Suite) -> Result<(), ValidationError> {
     let phases = &suite.phases;
     for (name, lasting) in [
         ("warm-up", phases.warm_up),
@@ -291,45 +303,50 @@ fn phases(suite: &Suite) -> Result<(), Mistake> {
     ] {
         if lasting > DURATION_MAX {
             let message = format!("is longer than any run ({DURATION_MAX:?})");
-            return Err(Mistake::at(steps!["phases", name], message));
+            return Err(ValidationError::at(steps!["phases", name], message));
         }
     }
     if phases.faults.is_zero() && !suite.faults.is_empty() {
-        return Err(Mistake::at(steps!["phases", "faults"], "is empty, but there are faults"));
+        return Err(ValidationError::at(
+            steps!["phases", "faults"],
+            "is empty, but there are faults",
+        ));
     }
     if (phases.warm_up + phases.faults + phases.recovery).is_zero() {
-        return Err(Mistake::at(steps!["phases"], "leaves no time for client operations"));
+        return Err(ValidationError::at(steps!["phases"], "leaves no time for client operations"));
     }
     if phases.quiesce.is_zero() {
         let message = "replicas need some time to converge before they are read";
-        return Err(Mistake::at(steps!["phases", "quiesce"], message));
+        return Err(ValidationError::at(steps!["phases", "quiesce"], message));
     }
     Ok(())
 }
 
 /// Checks that the policy of scaling is one that this cluster can follow.
-fn scale(suite: &Suite) -> Result<(), Mistake> {
+fn scale(suite: &Suite) -> Result<(), ValidationError> {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
     policy.validate().map_err(|mistake| mistake.below("scale").below("cluster"))?;
     let (nodes, members) = (suite.cluster.nodes, suite.member_names().len());
     if policy.max > nodes {
         let message = format!("the cluster has only {nodes} nodes, spares included");
-        return Err(Mistake::at(steps!["cluster", "scale", "max"], message));
+        return Err(ValidationError::at(steps!["cluster", "scale", "max"], message));
     }
     if !(policy.min..=policy.max).contains(&members) {
         let message = format!("the cluster begins with {members} members, outside min and max");
-        return Err(Mistake::at(steps!["cluster", "scale"], message).help("change cluster.spares"));
+        return Err(
+            ValidationError::at(steps!["cluster", "scale"], message).help("change cluster.spares")
+        );
     }
     if suite.phases.faults.is_zero() {
         let message = "is empty, but members change only in this phase";
-        return Err(Mistake::at(steps!["phases", "faults"], message));
+        return Err(ValidationError::at(steps!["phases", "faults"], message));
     }
     Ok(())
 }
 
-fn faults(suite: &Suite) -> Result<(), Mistake> {
+fn faults(suite: &Suite) -> Result<(), ValidationError> {
     if suite.swarm && suite.faults.is_empty() {
-        return Err(Mistake::at(steps!["swarm"], "a swarm needs faults to choose from"));
+        return Err(ValidationError::at(steps!["swarm"], "a swarm needs faults to choose from"));
     }
     suite
         .faults
@@ -339,28 +356,32 @@ fn faults(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Checks that the expected checker is one that judges this suite.
-fn found_by(suite: &Suite) -> Result<(), Mistake> {
+fn found_by(suite: &Suite) -> Result<(), ValidationError> {
     let judges = crate::plan::promises(suite, &Budget::default());
     let judges: BTreeSet<&str> = judges.iter().map(|judge| judge.name()).collect();
     match &suite.found_by {
         Some(name) if !judges.contains(name.as_str()) => {
             let message = format!("no checker of this suite is called `{name}`");
             let help = format!("there are: {}", Vec::from_iter(judges).join(", "));
-            Err(Mistake::at(steps!["found-by"], message).help(help))
+            Err(ValidationError::at(steps!["found-by"], message).help(help))
         }
         _ => Ok(()),
     }
 }
 
 /// Refuses the first of `nodes` that the cluster does not have.
-pub(crate) fn known_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn known_nodes(
+    suite: &Suite,
+    nodes: &[String],
+    at: &[Step],
+) -> Result<(), ValidationError> {
     let known = suite.node_names();
     for (index, node) in nodes.iter().enumerate() {
         if !known.contains(node) {
             let mut path = at.to_vec();
             path.push(index.into());
             let message = format!("there is no node `{node}`");
-            return Err(Mistake::at(&path, message)
+            return Err(ValidationError::at(&path, message)
                 .help(format!("the cluster's nodes are {}", listed(known.iter()))));
         }
     }
@@ -369,23 +390,31 @@ pub(crate) fn known_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Resul
 
 /// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
 /// fault would count as two nodes.
-pub(crate) fn different_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn different_nodes(
+    suite: &Suite,
+    nodes: &[String],
+    at: &[Step],
+) -> Result<(), ValidationError> {
     known_nodes(suite, nodes, at)?;
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
         let at = [at, &[index.into()]].concat();
-        return Err(Mistake::at(&at, format!("node `{}` is named twice", nodes[index])));
+        return Err(ValidationError::at(&at, format!("node `{}` is named twice", nodes[index])));
     }
     Ok(())
 }
 
 /// Refuses a keyspace that the cluster does not have.
-pub(crate) fn known_keyspace(suite: &Suite, name: &str, at: &[Step]) -> Result<(), Mistake> {
+pub(crate) fn known_keyspace(
+    suite: &Suite,
+    name: &str,
+    at: &[Step],
+) -> Result<(), ValidationError> {
     let keyspaces = &suite.cluster.keyspaces;
     if keyspaces.contains_key(name) {
         return Ok(());
     }
-    Err(Mistake::at(at, format!("keyspace `{name}` is not in cluster.keyspaces"))
+    Err(ValidationError::at(at, format!("keyspace `{name}` is not in cluster.keyspaces"))
         .help(format!("there are: {}", listed(keyspaces.keys()))))
 }
 

@@ -14,7 +14,7 @@ use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 use super::template_engine::{environment, is_beyond_limits, render};
-use super::{Mistake, SuiteError, steps};
+use super::{SuiteError, ValidationError, steps};
 
 /// Values by the names of their variables.
 pub(crate) type Values = BTreeMap<String, String>;
@@ -73,7 +73,7 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
             added_bytes += value.len();
             if local_names.contains(&found[1]) {
                 let message = "a template defines this name too; rename one of the two";
-                failure = Some(Mistake::at(steps!["variables", &found[1]], message));
+                failure = Some(ValidationError::at(steps!["variables", &found[1]], message));
             }
             if is_setting {
                 unused.remove(&found[1]);
@@ -90,7 +90,7 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
                 unused.remove(*name);
             }
             let bound = template.bind(&values);
-            failure = bound.as_ref().err().map(|it| Mistake::at(steps![section], it));
+            failure = bound.as_ref().err().map(|it| ValidationError::at(steps![section], it));
             return bound.ok().as_deref().map(to_scalar);
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
@@ -100,7 +100,7 @@ pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<Strin
         return Err(SuiteError::meaning(file, text, mistake));
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
-    let mistake = Mistake::at(steps!["variables", name], "the suite does not use this variable").help(format!(
+    let mistake = ValidationError::at(steps!["variables", name], "the suite does not use this variable").help(format!(
         "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite`, `about` and templates with a syntax error do not count"
     ));
     Err(SuiteError::meaning(file, text, mistake))
@@ -160,7 +160,7 @@ fn typed(text: &str) -> serde_json::Value {
     value.filter(|it| it.to_string().as_str() == text).unwrap_or_else(|| text.into())
 }
 
-fn validate(name: &str, value: &str) -> Result<(), Mistake> {
+fn validate(name: &str, value: &str) -> Result<(), ValidationError> {
     let is_identifier = name.starts_with(|it: char| it.is_ascii_alphabetic())
         && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
     let message = if !is_identifier {
@@ -174,7 +174,7 @@ fn validate(name: &str, value: &str) -> Result<(), Mistake> {
     } else {
         return Ok(());
     };
-    Err(Mistake::at(steps!["variables", name], message))
+    Err(ValidationError::at(steps!["variables", name], message))
 }
 
 /// Returns `text` as a YAML scalar on one line. Numbers and Booleans get no quotes, so that they fit keys of these

@@ -8,16 +8,16 @@ use anyhow::{Context, Result, bail};
 use results::marks::Marks;
 use sandbox::network::fabric::Interface;
 use tokio::net::TcpStream;
-use workloads::{BoxFuture, Driver, Speaks, Standing};
+use workloads::{BoxFuture, Driver, Leadership, Protocol};
 
 use super::inspection::Inspector;
 use super::keyspaces::KeyspaceApi;
 use super::membership::MembershipApi;
 use super::{
-    Capability, DEFAULT_PORT, IsolatedRead, Launch, NodeContext, NodeGroup, Quorums, Sign,
+    Capability, DEFAULT_PORT, IsolatedRead, Launch, MarkSource, NodeContext, NodeGroup, Quorums,
 };
 use crate::plan::Plan;
-use crate::plan::suite::{Mistake, Suite};
+use crate::plan::suite::{Suite, ValidationError};
 
 /// A database under test: how its nodes start, how they report their state, and its clients.
 ///
@@ -112,7 +112,7 @@ pub trait Target: Send + Sync {
     }
 
     /// Refuses a suite whose cluster cannot work.
-    fn validate(&self, _suite: &Suite) -> Result<(), Mistake> {
+    fn validate(&self, _suite: &Suite) -> Result<(), ValidationError> {
         Ok(())
     }
 
@@ -138,12 +138,12 @@ pub trait Target: Send + Sync {
     }
 
     /// Returns the coverage marks to look for in logs and metrics, by name.
-    fn marks(&self) -> BTreeMap<String, Sign> {
+    fn marks(&self) -> BTreeMap<String, MarkSource> {
         BTreeMap::new()
     }
 
     /// Returns the built-in client behind [`Target::driver`], if any. Benchmarks need one.
-    fn protocol(&self) -> Option<Speaks> {
+    fn protocol(&self) -> Option<Protocol> {
         None
     }
 
@@ -202,7 +202,7 @@ pub trait Target: Send + Sync {
         &'a self,
         _node: &'a NodeContext,
         _timeout: Duration,
-    ) -> BoxFuture<'a, Result<Standing>> {
+    ) -> BoxFuture<'a, Result<Leadership>> {
         Box::pin(async { bail!("{} has no leader", self.name()) })
     }
 
@@ -249,7 +249,7 @@ pub struct Deployment {
 
 /// Finds the target that a cluster names. The registry of targets implements this.
 pub(crate) trait TargetLookup {
-    fn resolve_target(&self) -> Result<Arc<dyn Target>, Mistake>;
+    fn resolve_target(&self) -> Result<Arc<dyn Target>, ValidationError>;
 
     /// `None` unless the target has [`Capability::Keyspaces`].
     fn keyspace_api(&self) -> Option<&'static dyn KeyspaceApi>;

@@ -7,23 +7,23 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 
 /// How a server shows that it has reached a mark.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", expecting = "{ log: PATTERN } or { metric: NAME }")]
-pub enum Sign {
+pub enum MarkSource {
     /// A line of its output matches this regular expression.
     Log(String),
     /// The counter of this name rises, with any labels.
     Metric(String),
 }
 
-impl fmt::Display for Sign {
+impl fmt::Display for MarkSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Sign::Log(pattern) => write!(f, "The log has: {pattern}"),
-            Sign::Metric(name) => write!(f, "{name} rises."),
+            MarkSource::Log(pattern) => write!(f, "The log has: {pattern}"),
+            MarkSource::Metric(name) => write!(f, "{name} rises."),
         }
     }
 }
@@ -34,14 +34,14 @@ impl Description {
         let url = self.metrics.as_deref().unwrap_or_default();
         let has_metrics = url.starts_with("http://") || url.starts_with("https://");
         self.marks.iter().try_for_each(|(name, sign)| match sign {
-            Sign::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
+            MarkSource::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is not a regular expression: {error}")
             }),
-            Sign::Metric(metric) if metric.contains('{') => {
+            MarkSource::Metric(metric) if metric.contains('{') => {
                 Err(format!("the metric of `{name}` must be a name without labels"))
             }
-            Sign::Metric(_) if has_metrics => Ok(()),
-            Sign::Metric(_) => {
+            MarkSource::Metric(_) if has_metrics => Ok(()),
+            MarkSource::Metric(_) => {
                 Err(format!("`{name}` needs `metrics`, an http:// URL of each node"))
             }
         })
@@ -49,13 +49,16 @@ impl Description {
 }
 
 /// Compiles the patterns of `fail-on-log`.
-pub(crate) fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, Mistake> {
+pub(crate) fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
     let patterns = patterns.iter().enumerate().map(|(index, pattern)| {
         let at = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {
-            Ok(regex) if regex.is_match("") => Err(Mistake::at(at, "matches even an empty line")),
-            result => result
-                .map_err(|error| Mistake::at(at, format!("is not a regular expression: {error}"))),
+            Ok(regex) if regex.is_match("") => {
+                Err(ValidationError::at(at, "matches even an empty line"))
+            }
+            result => result.map_err(|error| {
+                ValidationError::at(at, format!("is not a regular expression: {error}"))
+            }),
         }
     });
     patterns.collect()

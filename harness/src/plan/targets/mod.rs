@@ -33,7 +33,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
-use workloads::Speaks;
+use workloads::Protocol;
 
 pub use capability::Capability;
 pub(crate) use group::ReadyMade;
@@ -41,7 +41,7 @@ pub use group::{NodeGroup, NodeKind};
 pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
 pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
 pub use login::LoginSpec;
-pub use marks::Sign;
+pub use marks::MarkSource;
 pub(crate) use marks::fatal_patterns;
 pub(crate) use node::{ContainerOptions, Shell};
 pub use node::{Launch, NodeContext, Peer};
@@ -168,8 +168,8 @@ pub struct Description {
     pub repair: Option<Vec<String>>,
     /// A built-in client, or a `command` that speaks the client protocol. A suite without workloads needs none.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Speaks>")]
-    pub client: Option<Speaks>,
+    #[schemars(with = "Option<Protocol>")]
+    pub client: Option<Protocol>,
     /// The user, password and database of the client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<LoginSpec>,
@@ -186,8 +186,8 @@ pub struct Description {
     pub metrics: Option<String>,
     /// Coverage marks by name, each with the log pattern or metric that shows that a node has reached it.
     #[serde(default, with = "singleton_map_recursive", skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(with = "BTreeMap<String, Sign>")]
-    pub marks: BTreeMap<String, Sign>,
+    #[schemars(with = "BTreeMap<String, MarkSource>")]
+    pub marks: BTreeMap<String, MarkSource>,
     /// Groups of nodes with their own commands, in the order in which they start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<NodeRole>,
@@ -261,7 +261,7 @@ impl TargetSpec {
     }
 
     /// Returns the same servers with other clients.
-    pub(crate) fn with_client(&self, client: Speaks) -> TargetSpec {
+    pub(crate) fn with_client(&self, client: Protocol) -> TargetSpec {
         TargetSpec::Described(Box::new(Description { client: Some(client), ..self.description() }))
     }
 }
@@ -282,7 +282,7 @@ impl Description {
         let own = self.clone();
         // A client with other options is still the same program.
         let has_same_client = match (&own.client, &base.client) {
-            (Some(Speaks::Command(own)), Some(Speaks::Command(base))) => own.starts_with(base),
+            (Some(Protocol::Command(own)), Some(Protocol::Command(base))) => own.starts_with(base),
             (own, _) => own.is_none(),
         };
         let inherits_operations = own.operations.is_empty() && has_same_client;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use tokio::time::{Instant, sleep, timeout};
-use workloads::bench::{Operation, Pipeline, Protocol, Records, Response};
+use workloads::bench::{BenchProtocol, Operation, Pipeline, Records, Response};
 
 use super::CONNECT_TIMEOUT;
 use super::servers::Server;
@@ -51,7 +51,7 @@ pub(super) struct InFlight {
 }
 
 pub(super) struct Connection {
-    protocol: Protocol,
+    protocol: BenchProtocol,
     node: usize,
     server: Server,
     timeout: Duration,
@@ -207,7 +207,7 @@ impl Connection {
         let request_timeout = self.timeout;
         let limit = match protocol {
             // Such a client may have to start a process.
-            Protocol::Registers(_) => CONNECT_TIMEOUT,
+            BenchProtocol::Registers(_) => CONNECT_TIMEOUT,
             _ => request_timeout.clamp(RECONNECT_TIMEOUT_MIN, CONNECT_TIMEOUT),
         };
         let opened = Box::pin(async move {

@@ -9,7 +9,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::select_ok;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
-use workloads::bench::Protocol;
+use workloads::bench::BenchProtocol;
 
 use super::CONNECT_TIMEOUT;
 use crate::cluster::tasks::join_all;
@@ -39,7 +39,7 @@ pub(super) enum Server {
 }
 
 pub(super) struct Primary {
-    protocol: Protocol,
+    protocol: BenchProtocol,
     candidates: Vec<SocketAddr>,
     /// The time and result of the last search.
     found: Mutex<(Instant, Option<SocketAddr>)>,
@@ -47,7 +47,7 @@ pub(super) struct Primary {
 
 impl Servers {
     /// Returns the servers that take requests. If they are all replicas, their errors will tell.
-    pub(super) async fn select(&self, protocol: &Protocol) -> Vec<Server> {
+    pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
             let roles = nodes.iter().map(async |(_, address)| {

@@ -16,7 +16,7 @@ use results::bench::{Interval, NodeShare, Outcome, Period, Recording, Slot, repo
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
-use workloads::bench::{Kind, Operations, Protocol, Response};
+use workloads::bench::{BenchProtocol, Kind, Operations, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
@@ -181,7 +181,7 @@ impl Demand for Measurement<'_> {
         let is_late = now > due.max(free_since) + LATE && self.measured.contains(&due);
         self.recording.troubles.late += u64::from(is_late);
         let mut operation = self.operations.draw();
-        if matches!(self.session.benchmark.protocol, Protocol::Siblings(_)) {
+        if matches!(self.session.benchmark.protocol, BenchProtocol::Siblings(_)) {
             // Every write already reads first, so a read-modify-write needs no read of its own.
             operation = operation.rest().unwrap_or(operation);
         }

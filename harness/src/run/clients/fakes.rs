@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use workloads::client::BoxFuture;
 use workloads::{Client, Completion, Connector, Generator, Invocation};
 
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::history::clock::Clock;
 use crate::run::history::recorder::Recorder;
 

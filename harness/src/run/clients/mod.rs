@@ -9,7 +9,7 @@ pub(crate) mod local_reads;
 pub(crate) mod open_loops;
 pub mod pacing;
 pub(crate) mod precise_timer;
-pub mod seat;
+pub mod slot;
 pub mod worker;
 pub(crate) mod workers;
 

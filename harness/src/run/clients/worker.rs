@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use workloads::{Completion, Generator, Invocation};
 
 use crate::run::clients::pacing::Pacing;
-use crate::run::clients::seat::{Seat, is_stopped, stopped};
+use crate::run::clients::slot::{ClientSlot, is_stopped, stopped};
 use crate::run::history::recorder::{Recorder, RecorderError};
 
 /// A generator shared by the workers of one workload. It must not be locked across an await.
@@ -35,7 +35,7 @@ pub struct Worker {
     /// Number of workers of the run, including those of other workloads.
     pub workers: u32,
     /// The connection, which is opened when it is needed.
-    pub seat: Seat,
+    pub seat: ClientSlot,
     /// Source of the operations.
     pub generator: SharedGenerator,
     /// Records the operations.
@@ -178,7 +178,7 @@ mod tests {
             Worker {
                 number,
                 workers: 3,
-                seat: Seat::new(nodes, number as usize, connector, PATIENCE),
+                seat: ClientSlot::new(nodes, number as usize, connector, PATIENCE),
                 generator: self.generator.clone(),
                 recorder: self.tape.recorder.clone(),
                 pacing: Pacing::AtOnce,

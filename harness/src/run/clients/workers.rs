@@ -16,7 +16,7 @@ use crate::run::clients::Clients;
 use crate::run::clients::abandon::Abandonment;
 use crate::run::clients::open_loops::OpenLoops;
 use crate::run::clients::pacing::Pacing;
-use crate::run::clients::seat::Seat;
+use crate::run::clients::slot::ClientSlot;
 use crate::run::clients::worker::{SharedGenerator, Worker};
 use crate::run::history::recorder::Recorder;
 
@@ -47,7 +47,7 @@ impl Workers {
         plan: &Plan,
         clients: &Clients,
         recorder: &Recorder,
-        seats: Vec<Seat>,
+        seats: Vec<ClientSlot>,
         start: Instant,
         open: &OpenLoops,
     ) -> Workers {
@@ -133,20 +133,20 @@ pub(crate) async fn take_seats(
     plan: &Plan,
     clients: &Clients,
     abandonment: &Abandonment,
-) -> Vec<Seat> {
+) -> Vec<ClientSlot> {
     let numbered =
         plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();
     let seats = numbered.map(|(number, client)| {
         let nodes = client.nodes.iter().map(|name| (name.clone(), clients.nodes[name]));
         let connector = clients.connector(&*clients.workloads[client.workload]);
         let timeout = plan.suite.workloads[client.workload].timeout;
-        let mut seat = Seat::new(nodes.collect(), number, connector, timeout);
+        let mut seat = ClientSlot::new(nodes.collect(), number, connector, timeout);
         seat.abandoner = abandonment.for_worker(plan, client, number);
         seat
     });
-    let mut seats: Vec<Seat> = seats.collect();
+    let mut seats: Vec<ClientSlot> = seats.collect();
     if !clients.driver.is_direct() {
-        join_all(seats.iter_mut().map(Seat::connect_or_advance)).await;
+        join_all(seats.iter_mut().map(ClientSlot::connect_or_advance)).await;
     }
     seats
 }

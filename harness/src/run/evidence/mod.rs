@@ -21,7 +21,7 @@ use checker::notes::{CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided, Verdict};
 use itertools::Itertools as _;
 use sandbox::network::fabric::CLIENTS;
-use workloads::{OperationKind, Speaks, WorkloadSpec};
+use workloads::{OperationKind, Protocol, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
@@ -181,7 +181,7 @@ fn stray_key(plan: &Plan, history: &History) -> Option<String> {
 /// Reports a member that has clients of its own, and to which the user's client program never connected.
 fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
     let is_subprocess =
-        matches!(plan.suite.cluster.database().protocol(), Some(Speaks::Command(_)));
+        matches!(plan.suite.cluster.database().protocol(), Some(Protocol::Command(_)));
     // In a short run, a client may have had no turn.
     if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
         return None;
@@ -202,7 +202,7 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
     // Such clients may send to other nodes than the history names.
     let may_route = matches!(
         plan.suite.cluster.database().protocol(),
-        None | Some(Speaks::Command(_) | Speaks::RedisCluster)
+        None | Some(Protocol::Command(_) | Protocol::RedisCluster)
     );
     let used: BTreeSet<_> = history
         .operations()

@@ -8,7 +8,7 @@ use workloads::{BrokenClient, Completion, Invocation, Workload};
 use super::FinalReads;
 use super::rule::differences;
 use crate::cluster::tasks::try_join_all;
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 
 /// A node's reply to each read, up to the loss of its connection.
 pub(super) type Replies = Vec<Option<Value>>;

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use workloads::{Completion, Connector, Invocation};
 
 use crate::cluster::tasks::try_join_all;
-use crate::run::clients::seat::{Node, Seat};
+use crate::run::clients::slot::{ClientSlot, Node};
 use crate::run::clients::worker::{complete, invoked};
 use crate::run::history::recorder::Recorder;
 
@@ -123,7 +123,8 @@ impl FinalReads {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
         let (_running, mut never) = watch::channel(false);
         let (name, mut last_error) = (node.0.clone(), None);
-        let seat_with = |timeout| Seat::new(vec![node.clone()], 0, self.connector.clone(), timeout);
+        let seat_with =
+            |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut seat, mut timeout) = (seat_with(self.timeout), self.timeout);
         let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.patience };
         let (mut unread, mut deadline) = (Vec::new(), Instant::now() + limit);

@@ -9,7 +9,7 @@ use workloads::{Completion, Datatype, Invocation, OperationKind};
 use super::{Outcome, Probes, Refusal, Request};
 use crate::cluster::tasks::try_join_all;
 use crate::plan::targets::Capability;
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::evidence::draws::is_call_of;
 use crate::run::supervisor::probe_client::ProbeClient;
 

@@ -18,7 +18,7 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::plan::targets::Capability;
 use crate::run::clients::reads_of;
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::clients::worker::SharedGenerator;
 use crate::run::evidence::draws::Draws;
 use crate::run::evidence::service_log::{Service, shows_function};

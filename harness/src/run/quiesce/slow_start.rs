@@ -12,7 +12,7 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 use crate::plan::targets::Capability;
 use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::run::clients::needs_all_replicas;
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::clients::worker::SharedGenerator;
 use crate::run::evidence::draws::Draws;
 use crate::run::evidence::workload_history::WorkloadHistory;

@@ -179,7 +179,7 @@ impl Failover {
 fn has_majority(
     node: &str,
     nodes: &[String],
-    standings: &BTreeMap<String, workloads::Standing>,
+    standings: &BTreeMap<String, workloads::Leadership>,
     connects: impl Fn(&str, &str) -> bool,
 ) -> bool {
     let reached = standings.keys().filter(|other| *other == node || connects(node, other)).count();
@@ -190,7 +190,7 @@ fn has_majority(
 fn successor(
     primary: &str,
     nodes: &[String],
-    standings: &BTreeMap<String, workloads::Standing>,
+    standings: &BTreeMap<String, workloads::Leadership>,
     connects: impl Fn(&str, &str) -> bool + Copy,
 ) -> Option<String> {
     let others = standings.iter().filter(|(name, _)| *name != primary);
@@ -200,7 +200,7 @@ fn successor(
 
 #[cfg(test)]
 mod tests {
-    use workloads::Standing;
+    use workloads::Leadership;
 
     use super::*;
 
@@ -208,9 +208,9 @@ mod tests {
         ["n1", "n2", "n3"].map(str::to_owned).to_vec()
     }
 
-    fn standings(received: &[(&str, u64)]) -> BTreeMap<String, Standing> {
+    fn standings(received: &[(&str, u64)]) -> BTreeMap<String, Leadership> {
         let standing = |&(name, received): &(&str, u64)| {
-            (name.to_owned(), Standing { received, ..Standing::default() })
+            (name.to_owned(), Leadership { received, ..Leadership::default() })
         };
         received.iter().map(standing).collect()
     }

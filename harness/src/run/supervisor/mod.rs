@@ -25,7 +25,7 @@ use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Load;
 use crate::run::GLANCE;
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::nemesis::Nemesis;
 use crate::run::supervisor::context::RunContext;
 use crate::run::supervisor::elections::ElectionWatch;

@@ -10,7 +10,7 @@ use checker::notes::CorruptValue;
 use tokio::time::Instant;
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
-use crate::run::clients::seat::Node;
+use crate::run::clients::slot::Node;
 use crate::run::clients::worker::{complete, invoked};
 use crate::run::history::recorder::Recorder;
 use crate::run::supervisor::context::RunContext;

@@ -7,16 +7,16 @@ use sandbox::clock::ClockReader;
 
 /// A wall clock for the store that a control file skews.
 #[derive(Debug)]
-pub struct SkewedClock(ClockReader);
+pub(crate) struct SkewedClock(ClockReader);
 
 impl SkewedClock {
     /// Opens the control file at `path`.
-    pub fn follow(path: &Path) -> io::Result<SkewedClock> {
+    pub(crate) fn follow(path: &Path) -> io::Result<SkewedClock> {
         ClockReader::follow(path).map(SkewedClock)
     }
 
     /// Returns the skewed time in microseconds since 1970.
-    pub fn micros(&self) -> u64 {
+    pub(crate) fn micros(&self) -> u64 {
         self.0.micros()
     }
 }

@@ -8,7 +8,7 @@ use store::client::command::ChangeOfMembers;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
-use workloads::{BoxFuture, Trouble};
+use workloads::{BoxFuture, RequestError};
 
 use super::Bundled;
 use crate::targets::NodeContext;
@@ -104,14 +104,14 @@ fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
     Some(())
 }
 
-fn classify(error: &Trouble) -> ChangeError {
+fn classify(error: &RequestError) -> ChangeError {
     let is_definite = match error {
-        Trouble::Unsent(_) => true,
+        RequestError::Unsent(_) => true,
         // Members that have voted for the change keep their votes.
-        Trouble::Refused(why) => {
+        RequestError::Refused(why) => {
             !why.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
         }
-        Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
+        RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
     };
     let why = error.to_string();
     if is_definite { ChangeError::Refused(why) } else { ChangeError::Indeterminate(why) }

@@ -19,7 +19,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use results::marks::{Hits, Marks};
 use store::mark::{Mark, hits_in};
-use workloads::{BoxFuture, Driver, Speaks};
+use workloads::{BoxFuture, Driver, Protocol};
 
 use super::membership::MembershipApi;
 use super::{Capability, Launch, NodeContext, ReplicaState, Status, Target};
@@ -27,7 +27,7 @@ use crate::cluster::marks;
 use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
 use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
-use crate::plan::suite::{Mistake, Suite};
+use crate::plan::suite::{Suite, ValidationError};
 use crate::plan::targets::inspection::Inspector;
 use crate::plan::targets::keyspaces::CONFIG_FILE;
 
@@ -59,7 +59,7 @@ impl Target for Bundled {
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Speaks::Schism)
+        Arc::new(Protocol::Schism)
     }
 
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
@@ -92,7 +92,7 @@ impl Target for Bundled {
         Some(self)
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
         validate::options(suite)
     }
 
@@ -105,8 +105,8 @@ impl Target for Bundled {
         settings::of_keyspaces(plan)
     }
 
-    fn protocol(&self) -> Option<Speaks> {
-        Some(Speaks::Schism)
+    fn protocol(&self) -> Option<Protocol> {
+        Some(Protocol::Schism)
     }
 
     fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {

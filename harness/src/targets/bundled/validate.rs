@@ -9,21 +9,21 @@ use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::{Datatype, WorkloadSpec};
 
 use crate::plan::configuration::{Configuration, validate_weights};
-use crate::plan::suite::{DURATION_MAX, Mistake, Suite, steps};
+use crate::plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
 
 /// The lower limit of `reap-every` and `hint-age`. Each round of reaping asks every node.
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// Returns the first option that nodes would refuse.
-pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
+pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
-        return Err(Mistake::at(steps!["cluster", "timeout"], "must be greater than zero"));
+        return Err(ValidationError::at(steps!["cluster", "timeout"], "must be greater than zero"));
     }
     for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
         if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
             let message = format!("must be between {TIMER_MIN:?} and a week, not {time:?}");
-            return Err(Mistake::at(steps!["cluster", key], message));
+            return Err(ValidationError::at(steps!["cluster", key], message));
         }
     }
     if let Some(every) = cluster.gossip_every
@@ -31,10 +31,10 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
     {
         let (least, most) = GOSSIP_EVERY_MS.into_inner();
         let message = format!("must be from {least}ms to {most}ms, not {every:?}");
-        return Err(Mistake::at(steps!["cluster", "gossip-every"], message));
+        return Err(ValidationError::at(steps!["cluster", "gossip-every"], message));
     }
     if cluster.memtable_bytes == Some(0) {
-        return Err(Mistake::at(steps!["cluster", "memtable-bytes"], "must be at least 1"));
+        return Err(ValidationError::at(steps!["cluster", "memtable-bytes"], "must be at least 1"));
     }
     validate_weights(suite, &cluster.weights, steps!["cluster", "weights"])?;
     for (name, keyspace) in &cluster.keyspaces {
@@ -44,10 +44,10 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
         if name.is_empty() || name.contains(':') {
             let message =
                 format!("a keyspace's name is a prefix of keys, without `:`, not `{name}`");
-            return Err(Mistake::at(steps!["cluster", "keyspaces"], message));
+            return Err(ValidationError::at(steps!["cluster", "keyspaces"], message));
         }
         if let Some((field, why)) = keyspace.contradictions().into_iter().next() {
-            return Err(Mistake::at(&at(field), why));
+            return Err(ValidationError::at(&at(field), why));
         }
     }
     atomic_workloads(suite)?;
@@ -57,14 +57,14 @@ pub(super) fn options(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Refuses `expiry` where its commands would all be rejected, so that the run would not test it.
-fn expiring_workloads(suite: &Suite) -> Result<(), Mistake> {
+fn expiring_workloads(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         if let WorkloadSpec::Register(options) = load.workload.without_command()
             && options.expiry
             && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
             && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)
         {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["cluster", "keyspaces", options.keyspace.as_str()],
                 "`expiry` needs strict quorums and a policy other than `siblings`",
             ));
@@ -74,7 +74,7 @@ fn expiring_workloads(suite: &Suite) -> Result<(), Mistake> {
 }
 
 /// Refuses a workload with conditional writes that its keyspace would all reject.
-fn atomic_workloads(suite: &Suite) -> Result<(), Mistake> {
+fn atomic_workloads(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         let workload = load.workload.build();
         let needs_atomicity = match workload.datatype() {
@@ -87,7 +87,7 @@ fn atomic_workloads(suite: &Suite) -> Result<(), Mistake> {
         });
         if needs_atomicity && !is_atomic {
             let message = format!("`{}` needs policy `consensus`", workload.name());
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["cluster", "keyspaces", workload.keyspace(), "policy"],
                 message,
             ));

@@ -9,16 +9,16 @@ use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
-use workloads::{Login, LoginDriver, Speaks};
+use workloads::{Login, LoginDriver, Protocol};
 
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
-use crate::plan::suite::{Mistake, Suite, steps};
+use crate::plan::suite::{Suite, ValidationError, steps};
 use crate::plan::targets::{Description, LoginSpec, NodeContext};
 use crate::targets::templates::CLIENTS_DIRECTORY;
 
 /// Stands in where users bring their own clients, as under `schism up`.
-pub(super) const NO_CLIENT: Speaks = Speaks::Command(Vec::new());
+pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
 
 macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_str!(concat!("built-in/clients/", $name)))),*] };
@@ -64,10 +64,10 @@ impl BuiltIn {
 
 impl Definition {
     /// Returns a mistake if a workload of `suite` needs a client, and the target has none.
-    pub(super) fn require_client(&self, suite: &Suite) -> Result<(), Mistake> {
+    pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
         if self.client == NO_CLIENT && workloads.any(|it| it.own_connector(&[]).is_none()) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["cluster", "target"],
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
             ));
@@ -77,7 +77,7 @@ impl Definition {
 
     /// Returns the missing package of a built-in client that `python3` runs.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
-        let Speaks::Command(words) = &self.client else { return None };
+        let Protocol::Command(words) = &self.client else { return None };
         let [python, file, ..] = &words[..] else { return None };
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
@@ -114,7 +114,7 @@ impl Definition {
         }
     }
 
-    pub(super) fn protocol_of(&self, node: &str) -> &Speaks {
+    pub(super) fn protocol_of(&self, node: &str) -> &Protocol {
         let own = self.description_of(node).client.as_ref();
         own.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
     }
@@ -131,13 +131,13 @@ impl Definition {
     /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
     /// Its command is no template otherwise, because it belongs to no node.
     pub(crate) fn client_in(&self, home: &Path) -> LoginDriver {
-        let Speaks::Command(words) = &self.client else { return self.logged_in() };
+        let Protocol::Command(words) = &self.client else { return self.logged_in() };
         let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };
-        Speaks::Command(
+        Protocol::Command(
             words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned()).collect(),
         )
         .with_login(self.login().unwrap_or_default())

@@ -7,7 +7,7 @@ use itertools::Itertools as _;
 use minijinja::context;
 
 use super::{Definition, Templates, Variables};
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 
 type Strings = BTreeMap<String, String>;
 
@@ -15,7 +15,10 @@ impl Definition {
     /// Returns the connection strings of the target and its roles, with members in the order of `variables`.
     ///
     /// Where several define a variable, the first has it, and each role also has it after its own name.
-    pub(super) fn render_connection(&self, variables: &Variables) -> Result<Strings, Mistake> {
+    pub(super) fn render_connection(
+        &self,
+        variables: &Variables,
+    ) -> Result<Strings, ValidationError> {
         let roles = &self.description.roles;
         let is_served = |node: &str| match self.role_index(node) {
             Some(index) => roles[index].serves_clients(),
@@ -53,10 +56,13 @@ impl Definition {
         templates: &Strings,
         variables: &Variables,
         is_member: &dyn Fn(&str) -> bool,
-    ) -> Result<Strings, Mistake> {
+    ) -> Result<Strings, ValidationError> {
         if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
-            return Err(Mistake::at(steps!["target", "connection", name.as_str()], message));
+            return Err(ValidationError::at(
+                steps!["target", "connection", name.as_str()],
+                message,
+            ));
         }
         let nodes = variables.members.iter().chain(&variables.support_nodes);
         let nodes = nodes.filter(|it| is_member(&it.node)).collect_vec();

@@ -1,10 +1,10 @@
 //! Nodes of the bundled store that are started to join a cluster which works already.
 
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{Addresses, Definition, Variables};
 use crate::plan::suite::store_options::TARGET as BUNDLED;
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 use crate::plan::targets::{DEFAULT_PORT, Description};
 
 const JOINING: &str = include_str!("built-in/schism.yaml");
@@ -12,10 +12,10 @@ const JOINING: &str = include_str!("built-in/schism.yaml");
 impl Description {
     /// Returns the definition of nodes that join a cluster of the bundled store. `program` is the one that they
     /// run if the description names none.
-    pub(crate) fn joining(&self, program: &str) -> Result<Definition, Mistake> {
+    pub(crate) fn joining(&self, program: &str) -> Result<Definition, ValidationError> {
         if self.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
-            return Err(Mistake::at(steps!["target", "like"], why));
+            return Err(ValidationError::at(steps!["target", "like"], why));
         }
         let Description { port, ready, leader, setup, promote, client, schism, .. } = self;
         let without_effect = [
@@ -41,7 +41,7 @@ impl Description {
             ("private-tmp", self.private_tmp.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["target", field],
                 "has no effect on a node that joins a cluster",
             ));
@@ -49,7 +49,7 @@ impl Description {
         let base: Description =
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
-        let (name, client) = (BUNDLED.to_owned(), Speaks::Schism);
+        let (name, client) = (BUNDLED.to_owned(), Protocol::Schism);
         let definition = Definition {
             name,
             client,

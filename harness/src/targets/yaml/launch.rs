@@ -7,7 +7,7 @@ use sandbox::image::ENTRYPOINT;
 
 use super::Definition;
 use crate::cluster::http::Endpoint;
-use crate::plan::suite::{Mistake, spread_replicas, steps};
+use crate::plan::suite::{ValidationError, spread_replicas, steps};
 use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use crate::targets::Target as _;
 use crate::targets::templates::{Templates, Variables};
@@ -41,7 +41,7 @@ impl Definition {
         &self,
         variables: Variables,
         program: Option<&str>,
-    ) -> Result<Launch, Mistake> {
+    ) -> Result<Launch, ValidationError> {
         let description = self.description_of(&variables.node);
         let templates = self.templates(variables);
         let Some(program) = program else { return templates.launch(description) };
@@ -50,7 +50,7 @@ impl Definition {
     }
 
     /// Renders all templates for one node of each role.
-    pub(super) fn validate_templates(&self) -> Result<(), Mistake> {
+    pub(super) fn validate_templates(&self) -> Result<(), ValidationError> {
         self.render_connection(&self.example_variables("n1"))?;
         for node in self.example_nodes() {
             self.render_launch(self.example_variables(node), None).map_err(|mut mistake| {
@@ -77,14 +77,20 @@ impl Definition {
 
 impl Templates {
     /// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
-    fn launch(&self, target: &Description) -> Result<Launch, Mistake> {
+    fn launch(&self, target: &Description) -> Result<Launch, ValidationError> {
         if target.stop_timeout.is_some_and(|it| it.is_zero()) {
-            return Err(Mistake::at(steps!["target", "stop-timeout"], "must be greater than zero"));
+            return Err(ValidationError::at(
+                steps!["target", "stop-timeout"],
+                "must be greater than zero",
+            ));
         }
         let restart = target.restart.unwrap_or_default();
         let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
         if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
-            return Err(Mistake::at(steps!["target", "may-exit"], "needs a `restart` policy"));
+            return Err(ValidationError::at(
+                steps!["target", "may-exit"],
+                "needs a `restart` policy",
+            ));
         }
         let mut command = self.command("start", &target.start)?;
         if command.is_empty() {
@@ -114,13 +120,14 @@ impl Templates {
         })
     }
 
-    pub(super) fn check(&self, field: &str, check: &Check) -> Result<Check, Mistake> {
+    pub(super) fn check(&self, field: &str, check: &Check) -> Result<Check, ValidationError> {
         Ok(match check {
             Check::Tcp(address) => Check::Tcp(self.text(field, address)?),
             Check::Http(url) => {
                 let url = self.text(field, url)?;
-                Endpoint::parse(&url)
-                    .map_err(|error| Mistake::at(steps!["target", field], error.to_string()))?;
+                Endpoint::parse(&url).map_err(|error| {
+                    ValidationError::at(steps!["target", field], error.to_string())
+                })?;
                 Check::Http(url)
             }
             Check::Command(command) => Check::Command(self.command(field, command)?),
@@ -131,11 +138,12 @@ impl Templates {
         &self,
         field: &str,
         map: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<String, String>, Mistake> {
+    ) -> Result<BTreeMap<String, String>, ValidationError> {
         let mut rendered = BTreeMap::new();
         for (name, text) in map {
-            let locate =
-                |it: Mistake| Mistake::at(steps!["target", field, name.as_str()], it.message);
+            let locate = |it: ValidationError| {
+                ValidationError::at(steps!["target", field, name.as_str()], it.message)
+            };
             rendered.insert(name.clone(), self.text(field, text).map_err(locate)?);
         }
         Ok(rendered)

@@ -8,7 +8,7 @@ use minijinja::context;
 use workloads::BoxFuture;
 
 use super::{Definition, Templates, Variables};
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use crate::plan::targets::{MembershipCommands, NodeContext};
 
@@ -17,13 +17,13 @@ impl Definition {
         self.description_of(&node.name).membership.as_ref().context("its role has no `membership`")
     }
 
-    pub(super) fn validate_membership(&self, node: &str) -> Result<(), Mistake> {
+    pub(super) fn validate_membership(&self, node: &str) -> Result<(), ValidationError> {
         let Some(MembershipCommands { list, add, remove, leave, min_members }) =
             &self.description_of(node).membership
         else {
             return Ok(());
         };
-        let refuse = |message| Err(Mistake::at(steps!["target", "membership"], message));
+        let refuse = |message| Err(ValidationError::at(steps!["target", "membership"], message));
         if list.is_empty() || remove.is_empty() {
             return refuse("needs the commands `list` and `remove`");
         }

@@ -18,18 +18,18 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
 use tokio::net::TcpStream;
-use workloads::{BoxFuture, Driver, Speaks, Standing};
+use workloads::{BoxFuture, Driver, Leadership, Protocol};
 
 pub(crate) use self::built_in::BuiltIn;
 pub(crate) use self::ready_made::for_role;
 pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
-use super::{Capability, Launch, NodeContext, NodeGroup, ReplicaState, Sign, Target};
+use super::{Capability, Launch, MarkSource, NodeContext, NodeGroup, ReplicaState, Target};
 use crate::cluster::http;
 use crate::plan::Plan;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
-use crate::plan::suite::{Mistake, NODES_MAX, Suite, steps};
+use crate::plan::suite::{NODES_MAX, Suite, ValidationError, steps};
 use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{Check, Description, NodeKind};
@@ -38,7 +38,7 @@ use crate::plan::targets::{Check, Description, NodeKind};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Definition {
     name: String,
-    client: Speaks,
+    client: Protocol,
     /// The services to which `login` may refer.
     compose: Option<compose::Compose>,
     base: Option<BuiltIn>,
@@ -51,15 +51,18 @@ pub(crate) struct Definition {
 
 impl Definition {
     /// Completes `own` with the fields of `base`.
-    pub(super) fn new(own: &Description, base: Option<&BuiltIn>) -> Result<Definition, Mistake> {
+    pub(super) fn new(
+        own: &Description,
+        base: Option<&BuiltIn>,
+    ) -> Result<Definition, ValidationError> {
         // Each role gets a copy of the description, so this cannot wait for the validation.
         if own.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
-            return Err(Mistake::at(steps!["cluster", "target", "roles"], message));
+            return Err(ValidationError::at(steps!["cluster", "target", "roles"], message));
         }
         let name = own.like.as_ref().or(server_name(own));
         let mut description = own.over(base.map(BuiltIn::description).unwrap_or_default());
-        let refuse = |message| Err(Mistake::at(steps!["cluster", "target"], message));
+        let refuse = |message| Err(ValidationError::at(steps!["cluster", "target"], message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
@@ -78,9 +81,9 @@ impl Definition {
         let role_bases = ready_made::find_bases(&description)?;
         ready_made::assign_clients(&mut description, &role_bases)?;
         let client = description.client.get_or_insert(clients::NO_CLIENT).clone();
-        if client == Speaks::Schism {
+        if client == Protocol::Schism {
             let message = "only the bundled store supports these clients";
-            return Err(Mistake::at(steps!["cluster", "target", "client"], message));
+            return Err(ValidationError::at(steps!["cluster", "target", "client"], message));
         }
         operations::validate(&description.operations)?;
         validate_replicas(&description, &client)?;
@@ -142,11 +145,12 @@ fn has_client(node: &NodeContext) -> bool {
     node.group().serves_clients || node.group().ready_made.is_some()
 }
 
-fn validate_replicas(description: &Description, client: &Speaks) -> Result<(), Mistake> {
-    let mistake = |key: &str, message| Mistake::at(steps!["cluster", "target", key], message);
+fn validate_replicas(description: &Description, client: &Protocol) -> Result<(), ValidationError> {
+    let mistake =
+        |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
     let is_per_request = description.quorums.as_ref().is_some_and(|it| it.per_request);
     match (description.replicas, description.isolated_reads) {
-        _ if is_per_request && !matches!(client, Speaks::Command(_)) => {
+        _ if is_per_request && !matches!(client, Protocol::Command(_)) => {
             Err(mistake("quorums", "`per-request` needs a client with a `command`"))
         }
         (Some(0), _) => Err(mistake("replicas", "must be at least 1")),
@@ -271,14 +275,14 @@ impl Target for Definition {
         self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), Mistake> {
+    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
         self.require_client(suite)?;
         self.validate_roles()
             .and_then(|()| self.validate_templates())
             .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))
             .map_err(|it| it.below("cluster"))?;
         let marks = self.description.validate_marks();
-        marks.map_err(|message| Mistake::at(steps!["cluster", "target", "marks"], message))
+        marks.map_err(|message| ValidationError::at(steps!["cluster", "target", "marks"], message))
     }
 
     fn replicas(&self, suite: &Suite, _: &str) -> usize {
@@ -289,7 +293,7 @@ impl Target for Definition {
         self.description.replicas.map_or_else(|| self.client.replicas(nodes), |it| it.min(nodes))
     }
 
-    fn marks(&self) -> BTreeMap<String, Sign> {
+    fn marks(&self) -> BTreeMap<String, MarkSource> {
         self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect()
     }
 
@@ -299,7 +303,7 @@ impl Target for Definition {
             .any(|node| self.description_of(node).program == *program && self.starts_program(node))
     }
 
-    fn protocol(&self) -> Option<Speaks> {
+    fn protocol(&self) -> Option<Protocol> {
         Some(self.client.clone())
     }
 
@@ -357,7 +361,7 @@ impl Target for Definition {
         &'a self,
         node: &'a NodeContext,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<Standing>> {
+    ) -> BoxFuture<'a, Result<Leadership>> {
         Box::pin(async move {
             let standing = if !has_client(node) {
                 None
@@ -370,7 +374,7 @@ impl Target for Definition {
             let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
             let timeout = timeout.max(node.timeouts.command());
             let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
-            Ok(Standing { leads: leads.is_ok(), ..standing })
+            Ok(Leadership { leads: leads.is_ok(), ..standing })
         })
     }
 

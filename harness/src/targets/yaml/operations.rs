@@ -7,7 +7,7 @@ use checker::Function;
 use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::Definition;
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 
 /// The keys of `operations`.
 const DATATYPES: [(&str, Datatype); 11] = [
@@ -24,13 +24,14 @@ const DATATYPES: [(&str, Datatype); 11] = [
     ("custom", Datatype::Custom),
 ];
 
-pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(), Mistake> {
+pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(), ValidationError> {
     let known = DATATYPES.map(|(name, _)| name);
     let Some(name) = operations.keys().find(|it| !known.contains(&it.as_str())) else {
         return Ok(());
     };
     let at = steps!["cluster", "target", "operations", name.as_str()];
-    Err(Mistake::at(at, "is not a datatype").help(format!("there are: {}", known.join(", "))))
+    Err(ValidationError::at(at, "is not a datatype")
+        .help(format!("there are: {}", known.join(", "))))
 }
 
 impl Definition {

@@ -5,15 +5,15 @@
 //! checker takes all nodes that serve clients for one database.
 
 use itertools::Itertools as _;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{BuiltIn, Definition};
-use crate::plan::suite::{Mistake, steps};
-use crate::plan::targets::{Description, NodeKind, NodeRole, Sign};
+use crate::plan::suite::{ValidationError, steps};
+use crate::plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use crate::targets::registry;
 
 /// Returns the target that each role names in `like`.
-pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, Mistake> {
+pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, ValidationError> {
     let roles = target.roles.iter().enumerate();
     roles.map(|(index, role)| find_base(role).map_err(|it| refuse(index, "like", it))).collect()
 }
@@ -45,15 +45,15 @@ pub(crate) fn for_role(name: &str) -> Result<BuiltIn, String> {
     Err(format!("{why}; these can share a cluster: {known}"))
 }
 
-fn refuse(role: usize, key: &str, message: impl Into<String>) -> Mistake {
-    Mistake::at(steps!["cluster", "target", "roles", role, key], message.into())
+fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError {
+    ValidationError::at(steps!["cluster", "target", "roles", role, key], message.into())
 }
 
 /// Decides whether a ready-made role serves the workloads. If so, `target` inherits how they use it.
 pub(super) fn assign_clients(
     target: &mut Description,
     bases: &[Option<BuiltIn>],
-) -> Result<(), Mistake> {
+) -> Result<(), ValidationError> {
     let roles = &target.roles;
     // Without a client of the suite, the user's own roles cannot serve.
     let is_rival = |it: &NodeRole| {
@@ -130,12 +130,13 @@ impl Definition {
     /// Whether the client of a ready-made role with faults reports its leader.
     pub(super) fn has_role_with_standing(&self) -> bool {
         self.ready_made_roles().any(|(role, it)| {
-            role.kind() == NodeKind::Tested && it.client.as_ref().is_some_and(Speaks::has_standing)
+            role.kind() == NodeKind::Tested
+                && it.client.as_ref().is_some_and(Protocol::has_standing)
         })
     }
 
     /// Returns the coverage marks of the ready-made roles with faults, as `postgres-promoted`.
-    pub(super) fn marks_of_roles(&self) -> Vec<(String, Sign)> {
+    pub(super) fn marks_of_roles(&self) -> Vec<(String, MarkSource)> {
         let mut marks = Vec::new();
         for (role, description) in self.ready_made_roles() {
             if let (Some(target), NodeKind::Tested) = (&role.like, role.kind()) {

@@ -1,9 +1,9 @@
 //! Looks up the settings of a node, which its role may override.
 
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::Definition;
-use crate::plan::suite::{Mistake, steps};
+use crate::plan::suite::{ValidationError, steps};
 use crate::plan::targets::{
     DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMade,
     resolve_dependencies,
@@ -30,7 +30,7 @@ impl Definition {
                 volume: description.volume.clone(),
                 program: description.program.clone(),
                 ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMade {
-                    has_standing: description.client.as_ref().is_some_and(Speaks::has_standing),
+                    has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),
                     has_promote: !description.promote.is_empty(),
                 }),
             }
@@ -67,9 +67,9 @@ impl Definition {
         self.description_of(node).port.unwrap_or(DEFAULT_PORT)
     }
 
-    pub(super) fn validate_roles(&self) -> Result<(), Mistake> {
+    pub(super) fn validate_roles(&self) -> Result<(), ValidationError> {
         if let Some(index) = self.by_role.iter().position(|it| !it.has_command()) {
-            return Err(Mistake::at(
+            return Err(ValidationError::at(
                 steps!["target", "roles", index],
                 "needs `start`, because the target has none",
             ));
@@ -78,18 +78,21 @@ impl Definition {
         for (index, role) in roles.iter().enumerate() {
             if let Some(key) = role.misplaced_key() {
                 let at = steps!["target", "roles", index, key];
-                return Err(Mistake::at(at, "cannot be combined with `job` or `faults: false`"));
+                return Err(ValidationError::at(
+                    at,
+                    "cannot be combined with `job` or `faults: false`",
+                ));
             }
         }
         if !self.description.promote.is_empty()
             && roles.iter().filter(|it| it.serves_clients()).count() > 1
         {
             let message = "cannot be combined with `promote` if several serve clients, because those nodes share one primary";
-            return Err(Mistake::at(steps!["target", "roles"], message));
+            return Err(ValidationError::at(steps!["target", "roles"], message));
         }
         if roles.iter().any(|it| it.depends_on.is_some()) {
             resolve_dependencies(&self.node_groups(&[]), &|node| self.dependencies_of(node))
-                .map_err(|message| Mistake::at(steps!["target", "roles"], message))?;
+                .map_err(|message| ValidationError::at(steps!["target", "roles"], message))?;
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use checker::Function;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use workloads::{BrokenClient, Speaks};
+use workloads::{BrokenClient, Protocol};
 
 use super::{Definition, has_client};
 use crate::plan::suite::{Load, Suite};
@@ -75,7 +75,7 @@ impl Definition {
         let command = self.templates(node.into()).command("setup", setup)?;
         let may_be_early = nodes.iter().any(|it| {
             self.description_of(&it.name).ready.is_none()
-                && (matches!(self.protocol_of(&it.name), Speaks::Command(_)) || !has_client(it))
+                && (matches!(self.protocol_of(&it.name), Protocol::Command(_)) || !has_client(it))
         });
         if may_be_early {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;

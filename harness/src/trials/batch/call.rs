@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
-use super::explored::{Explored, United};
+use super::explored::{Explored, MergedExploration};
 use super::selection::{Selection, Shard};
 
 /// One invocation of a command with a verdict.
@@ -87,7 +87,7 @@ impl Call {
 
     /// Returns the cases that count beside the `united` explorations. The runs of other calls must not outweigh those
     /// of one that could decide nothing.
-    pub(super) fn own_cases(&self, united: &[United]) -> impl Iterator<Item = &Run> {
+    pub(super) fn own_cases(&self, united: &[MergedExploration]) -> impl Iterator<Item = &Run> {
         let is_united = self.is_in(united);
         let is_undecided =
             |run: &Run| self.ending == Ending::Complete && run.status == Status::Unknown;
@@ -95,7 +95,7 @@ impl Call {
     }
 
     /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
-    pub(super) fn missing_state(&self, united: &[United]) -> Option<String> {
+    pub(super) fn missing_state(&self, united: &[MergedExploration]) -> Option<String> {
         let has_state = self.is_shard_of_exploration() && self.ending == Ending::Complete;
         (has_state && !self.is_in(united))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
@@ -151,14 +151,14 @@ impl Call {
     }
 
     /// Whether its runs are part of one of the `united` explorations.
-    pub(super) fn is_in(&self, united: &[United]) -> bool {
+    pub(super) fn is_in(&self, united: &[MergedExploration]) -> bool {
         self.exploration
             .as_ref()
             .is_some_and(|own| united.iter().any(|it| it.calls.contains(&own.id)))
     }
 
     /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
-    pub(super) fn problem(&self, all: &[Call], united: &[United]) -> Option<String> {
+    pub(super) fn problem(&self, all: &[Call], united: &[MergedExploration]) -> Option<String> {
         let completes_shard = |it: &Call| {
             let both = it.exploration.as_ref().zip(self.exploration.as_ref());
             it.ending == Ending::Complete

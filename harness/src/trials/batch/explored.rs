@@ -24,7 +24,7 @@ pub(crate) struct Explored {
 
 /// An exploration that a merge has united. In reports, its cases replace those of its calls.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct United {
+pub(crate) struct MergedExploration {
     /// Its directory.
     pub(crate) home: PathBuf,
     /// The IDs of its calls.

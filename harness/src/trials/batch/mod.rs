@@ -31,7 +31,7 @@ use results::batch::{Run, Status};
 pub(crate) use call::Ending;
 use directory::{attempt_directory, run_directory};
 pub(crate) use directory::{claim, ensure_unused, records};
-pub(crate) use explored::{Explored, United};
+pub(crate) use explored::{Explored, MergedExploration};
 pub(crate) use record::Record;
 pub(crate) use recorder::{Recorder, fail_if_not_checked};
 pub(crate) use selection::{Selection, Shard};

@@ -21,7 +21,7 @@ use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
 use super::call::Call;
-use super::explored::United;
+use super::explored::MergedExploration;
 use super::recorder::fail_if_not_checked;
 use super::standing;
 
@@ -40,7 +40,7 @@ pub(crate) struct Record {
     pub(crate) calls: Vec<Call>,
     /// Each merge unites these again, from the files beside its parts.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) explorations: Vec<United>,
+    pub(crate) explorations: Vec<MergedExploration>,
 }
 
 impl Record {
@@ -87,7 +87,7 @@ impl Record {
     }
 
     /// Adds an exploration that was united from the files of some calls.
-    pub(crate) fn add_exploration(&mut self, mut united: United) {
+    pub(crate) fn add_exploration(&mut self, mut united: MergedExploration) {
         let mut parts = self.calls.iter().filter_map(|it| it.exploration.as_ref());
         let is_strict = parts.any(|it| it.fails_on_not_checked && united.calls.contains(&it.id));
         for case in &mut united.cases {

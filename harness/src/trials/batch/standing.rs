@@ -75,11 +75,11 @@ pub(super) fn report(record: &Record) -> Report {
     report
 }
 
-type Standing<'r> = BTreeMap<((&'r str, u64), &'r Values), Attempt<'r>>;
+type BestAttempts<'r> = BTreeMap<((&'r str, u64), &'r Values), Attempt<'r>>;
 
 /// Returns the attempt that stands for each suite, seed and set of variables. Of equal ones it is the last.
-fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> Standing<'r> {
-    let mut standing = Standing::new();
+fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> BestAttempts<'r> {
+    let mut standing = BestAttempts::new();
     let mut offer = |key, status, run, call| {
         let attempt = Attempt { status, run, call };
         let known = standing.entry(key).or_insert(attempt);
@@ -205,7 +205,7 @@ fn missing_shards(numbers: &BTreeSet<u16>, of: u16, whole: &str) -> String {
 }
 
 /// Says of each call that has left runs undone why it has.
-fn early_ends(standing: &Standing<'_>) -> Vec<String> {
+fn early_ends(standing: &BestAttempts<'_>) -> Vec<String> {
     let undone =
         standing.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
     let ends: BTreeSet<_> =

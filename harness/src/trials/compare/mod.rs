@@ -24,7 +24,7 @@ use statrs::distribution::{DiscreteCDF, Hypergeometric};
 pub(crate) use self::figure::{Figure, Quantity};
 pub(crate) use self::ratio::FEWEST_RUNS;
 pub use self::ratio::Ratio;
-pub(crate) use self::side::{Promise, Run, Side, read_benchmarks};
+pub(crate) use self::side::{PropertyName, Run, Side, read_benchmarks};
 pub(crate) use self::turns::Turns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
@@ -47,8 +47,8 @@ pub(crate) enum Change {
 
 /// A promise that some run broke.
 #[derive(Clone, Debug)]
-pub(crate) struct PromiseChange {
-    pub(crate) promise: Promise,
+pub(crate) struct PropertyChange {
+    pub(crate) promise: PropertyName,
     /// The number of runs that broke it, before and after.
     pub(crate) broken: [usize; 2],
     /// The number of all runs, before and after.
@@ -80,7 +80,7 @@ pub(crate) struct Comparison {
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
     pub(crate) unmatched_cells: usize,
-    pub(crate) promises: Vec<PromiseChange>,
+    pub(crate) promises: Vec<PropertyChange>,
     pub(crate) figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_figures: BTreeSet<Figure>,
@@ -138,7 +138,7 @@ impl Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
-        let broken = broken.collect::<BTreeSet<Promise>>();
+        let broken = broken.collect::<BTreeSet<PropertyName>>();
         let level = alpha / broken.len().max(1) as f64;
         let promises = broken.into_iter().map(|promise| {
             let broken = [before.broke(&promise), after.broke(&promise)];
@@ -153,7 +153,7 @@ impl Comparison {
                 }
                 change => change,
             };
-            PromiseChange { promise, broken, runs, example, change }
+            PropertyChange { promise, broken, runs, example, change }
         });
         let loops = |side: &Side| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use results::sweep::{Cell, Promise, Sweep};
+use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::side::read_versioned;
-use super::{CHANCE, Change, Comparison, Figure, PromiseChange, Run, Side, change_of_promise};
+use super::{CHANCE, Change, Comparison, Figure, PropertyChange, Run, Side, change_of_promise};
 
 /// Whether `directory` is that of a sweep.
 pub(super) fn is_page(directory: &Path) -> bool {
@@ -86,17 +86,17 @@ fn means(cells: &[[Side; 2]], sweep: usize) -> Side {
 }
 
 /// Returns the promises of a cell whose verdict was gained or lost, or that are broken clearly more or less often.
-fn promises(name: &str, cells: [&Cell; 2], homes: [&Path; 2], chance: f64) -> Vec<PromiseChange> {
-    let mut both = BTreeMap::<&str, [Option<&Promise>; 2]>::new();
+fn promises(name: &str, cells: [&Cell; 2], homes: [&Path; 2], chance: f64) -> Vec<PropertyChange> {
+    let mut both = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
     for (side, cell) in cells.iter().enumerate() {
         cell.promises.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
     }
     let (runs, chance) = (cells.map(|cell| cell.runs.len()), chance / both.len() as f64);
     let changes = both.into_iter().filter_map(|(checker, promises)| {
         let broken = promises.map(|it| it.map_or(0, |it| it.broken_runs));
-        let is_guaranteed = promises.map(|it| it.is_some_and(Promise::is_guaranteed));
+        let is_guaranteed = promises.map(|it| it.is_some_and(PropertyVerdict::is_guaranteed));
         let side = usize::from(broken[1] > 0);
-        Some(PromiseChange {
+        Some(PropertyChange {
             change: change(broken, runs, is_guaranteed.contains(&true), chance)?,
             promise: format!("{name}: {checker}"),
             example: homes[side].join(&cells[side].worst_run),

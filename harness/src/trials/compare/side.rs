@@ -17,13 +17,13 @@ use crate::trials::read;
 const DEPTH: usize = 6;
 
 /// A checker, and its keyspace if it has one: `linearizability (register)`.
-pub(crate) type Promise = String;
+pub(crate) type PropertyName = String;
 
 /// One run: the promises that it broke, and its figures.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Run {
     pub(crate) directory: PathBuf,
-    pub(crate) broken: BTreeSet<Promise>,
+    pub(crate) broken: BTreeSet<PropertyName>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
     pub(crate) figures: BTreeMap<Figure, f64>,
@@ -68,7 +68,7 @@ impl Side {
     }
 
     /// Returns the number of runs that broke `promise`.
-    pub(super) fn broke(&self, promise: &Promise) -> usize {
+    pub(super) fn broke(&self, promise: &PropertyName) -> usize {
         self.runs.iter().filter(|run| run.broken.contains(promise)).count()
     }
 
@@ -144,7 +144,7 @@ pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> R
     read(path)
 }
 
-fn broken(findings: &[Finding]) -> BTreeSet<Promise> {
+fn broken(findings: &[Finding]) -> BTreeSet<PropertyName> {
     let broken = findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
     let named = broken.map(|finding| match &finding.keyspace {
         Some(keyspace) => format!("{} ({keyspace})", finding.checker),

@@ -14,7 +14,7 @@ use results::explore::Bug;
 
 use super::shard::copy_run;
 use super::{Explorer, State};
-use crate::trials::batch::{United, ensure_unused};
+use crate::trials::batch::{MergedExploration, ensure_unused};
 use crate::trials::executor::Executor;
 
 /// The name of an exploration's directory in a result. Further ones in a merge get a number.
@@ -71,7 +71,7 @@ impl Parts {
     }
 
     /// Writes each united exploration below `directory`. `command` is how the user calls `schism`.
-    pub(crate) fn unite(self, directory: &Path, command: &str) -> Result<Vec<United>> {
+    pub(crate) fn unite(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
         let unite = |(number, group): (usize, Group)| {
             let name =
                 if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
@@ -89,7 +89,11 @@ impl Parts {
             let mut state = group.unite(home)?;
             explorer.update_commands(&mut state);
             state.save(home)?;
-            Ok(United { home: home.clone(), cases: state.results.cases(home), calls: state.calls })
+            Ok(MergedExploration {
+                home: home.clone(),
+                cases: state.results.cases(home),
+                calls: state.calls,
+            })
         };
         (1..).zip(self.0.into_values()).map(unite).collect()
     }

@@ -6,7 +6,7 @@ use itertools::{Itertools as _, iproduct};
 use serde_json::{Value, json};
 use store::Policy;
 use store::config::Quorum;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::table::{Row, Table};
 use crate::plan::words::named;
@@ -44,8 +44,8 @@ pub(crate) struct Axes {
     #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
     target: Option<String>,
     /// Clients of that server, such as etcd,etcd-serializable
-    #[arg(long, value_delimiter = ',', requires = "target", value_parser = named::<Speaks>)]
-    client: Vec<Speaks>,
+    #[arg(long, value_delimiter = ',', requires = "target", value_parser = named::<Protocol>)]
+    client: Vec<Protocol>,
     /// Nodes of the cluster [default: 5; with --target 3, for redis-cluster 6]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]
     nodes: Option<u8>,
@@ -118,8 +118,8 @@ impl Axes {
         let rows = clients.into_iter().map(|client| {
             let name = client.as_str().unwrap_or(target).to_owned();
             ensure!(name.starts_with(target), "--client {name} is not a client of {target}");
-            let speaks = named::<Speaks>(&name).unwrap_or_default();
-            let kind = if speaks == Speaks::Nats { "set" } else { "register" };
+            let speaks = named::<Protocol>(&name).unwrap_or_default();
+            let kind = if speaks == Protocol::Nats { "set" } else { "register" };
             let placement = if speaks.needs_primary() { "any" } else { "per-node" };
             let row = json!({
                 "about": format!("{nodes} nodes of {target}, {rate} operations per second."),

@@ -13,7 +13,8 @@ use super::faults::{Column, Fault, Faults};
 use super::grid::{Cell, Grid, heading};
 use super::prediction::{self, Prediction};
 use crate::plan::suite::{
-    ClusterSpec, Load, Mistake, Step, Suite, SuiteError, Timeouts, steps, validate, without_mark,
+    ClusterSpec, Load, Step, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
+    without_mark,
 };
 
 /// Configurations and faults, in the order in which the user gave them.
@@ -62,7 +63,7 @@ impl Table {
     /// Returns a cell for each row under each of the table's own columns and of `faults`.
     pub(crate) fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
-            return Err(self.located(Mistake::at(steps!["rows"], "names no configuration")));
+            return Err(self.located(ValidationError::at(steps!["rows"], "names no configuration")));
         }
         let has_predictions = self.predictions.is_some() || !self.properties.is_empty();
         let predicted = if has_predictions { self.compose_predicted()?.cells } else { Vec::new() };
@@ -83,24 +84,24 @@ impl Table {
         self.predicted_cells().map_err(|it| self.located(it))
     }
 
-    fn predicted_cells(&self) -> Result<Grid, Mistake> {
+    fn predicted_cells(&self) -> Result<Grid, ValidationError> {
         let lines = self.predictions.as_deref().unwrap_or_default();
         let Some(head) = lines.first().filter(|head| head.len() > 1) else {
             let message = "must begin with a header that names at least one column";
-            return Err(Mistake::at(steps!["table"], message));
+            return Err(ValidationError::at(steps!["table"], message));
         };
         let mut grid = Grid::default();
         for (number, line) in lines.iter().enumerate().skip(1) {
             if line.len() != head.len() {
                 let message =
                     format!("has {} cells, but the header has {}", line.len(), head.len());
-                return Err(Mistake::at(steps!["table", number], message));
+                return Err(ValidationError::at(steps!["table", number], message));
             }
             let row = named(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
             for (place, text) in line.iter().enumerate().skip(1) {
                 let column = named(&self.columns, "columns", head[place].as_deref(), [0, place])?;
                 let mistake =
-                    |message: String| Mistake::at(steps!["table", number, place], message);
+                    |message: String| ValidationError::at(steps!["table", number, place], message);
                 let name = format!("{}-{}", row.0, column.0);
                 if grid.cells.iter().any(|cell| cell.suite.suite == name) {
                     return Err(mistake(format!("`{name}` appears twice")));
@@ -135,7 +136,7 @@ impl Table {
         Ok(columns)
     }
 
-    fn located(&self, mistake: Mistake) -> anyhow::Error {
+    fn located(&self, mistake: ValidationError) -> anyhow::Error {
         match &self.source {
             Some((name, text)) => SuiteError::meaning(name, text, mistake).into(),
             None => anyhow!("the options give no valid suite: {}", mistake.message),
@@ -149,11 +150,14 @@ fn named<'t, T>(
     kind: &str,
     name: Option<&str>,
     [line, column]: [usize; 2],
-) -> Result<(&'t String, &'t T), Mistake> {
+) -> Result<(&'t String, &'t T), ValidationError> {
     let name = name.unwrap_or("~");
     all.get_key_value(name).ok_or_else(|| {
-        Mistake::at(steps!["table", line, column], format!("`{name}` is not among the {kind}"))
-            .help(format!("there are: {}", all.keys().sorted().join(", ")))
+        ValidationError::at(
+            steps!["table", line, column],
+            format!("`{name}` is not among the {kind}"),
+        )
+        .help(format!("there are: {}", all.keys().sorted().join(", ")))
     })
 }
 
@@ -163,7 +167,7 @@ fn add_cell<'g>(
     name: String,
     (configuration, row): (&String, &Row),
     (fault, column): (&String, &Column),
-) -> Result<&'g mut Cell, Mistake> {
+) -> Result<&'g mut Cell, ValidationError> {
     let suite = Suite {
         pcap: false,
         record: None,

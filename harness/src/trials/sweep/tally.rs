@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use checker::{Finding, Verdict};
 use itertools::Itertools as _;
-use results::sweep::{self, Expected, Promise, Samples};
+use results::sweep::{self, Expected, PropertyVerdict, Samples};
 
 use super::grid::Cell;
 use super::theory;
 use crate::trials::Outcome;
 
 /// The checkers that say whether a keyspace was tested, which is no property of the database.
-const PRECONDITIONS: [&str; 2] = ["activity", Promise::EVIDENCE];
+const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
 /// The checker of nodes that ended by themselves, which no configuration may do.
 const CRASHES: &str = "crashes";
 
@@ -106,11 +106,11 @@ impl<'c> Tally<'c> {
         self.cell.expected(keyspace, checker).or((checker == CRASHES).then_some(Expected::Holds))
     }
 
-    fn property(&self, keyspace: &str, checker: &str, samples: &Samples) -> Promise {
+    fn property(&self, keyspace: &str, checker: &str, samples: &Samples) -> PropertyVerdict {
         let checkers = [checker.to_owned()];
         let verdicts = self.runs.values().map(|run| run.verdict(Some(keyspace), &checkers));
         let verdict = self.verdict(Some(keyspace), &checkers);
-        Promise {
+        PropertyVerdict {
             name: checker.to_owned(),
             verdict,
             broken_runs: verdicts.filter(|verdict| *verdict == Verdict::Invalid).count(),
@@ -121,12 +121,12 @@ impl<'c> Tally<'c> {
 }
 
 /// Makes every property unknown that was not violated, and adds the baseline as the reason.
-fn mark_failing_baseline(properties: &mut Vec<Promise>) {
+fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
     for property in &mut *properties {
         property.verdict = property.verdict.max(Verdict::Unknown);
     }
-    let name = Promise::BASELINE.to_owned();
-    properties.push(Promise {
+    let name = PropertyVerdict::BASELINE.to_owned();
+    properties.push(PropertyVerdict {
         name,
         verdict: Verdict::Unknown,
         broken_runs: 0,
@@ -143,7 +143,8 @@ fn is_property(finding: &Finding) -> bool {
 
 /// Whether a finding has an entry in its cell, and so in the JSON and CSV files.
 fn is_listed(finding: &Finding) -> bool {
-    is_property(finding) || finding.keyspace.is_some() && finding.checker == Promise::EVIDENCE
+    is_property(finding)
+        || finding.keyspace.is_some() && finding.checker == PropertyVerdict::EVIDENCE
 }
 
 impl Run {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use checker::{Function, History, Value, Verdict};
 use harness::plan::seed::Seed;
 use harness::run::clients::pacing::Pacing;
-use harness::run::clients::seat::Seat;
+use harness::run::clients::slot::ClientSlot;
 use harness::run::clients::worker::Worker;
 use harness::run::final_reads::FinalReads;
 use harness::run::history::clock::Clock;
@@ -139,7 +139,7 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
     let worker = |number| Worker {
         number,
         workers: WORKERS,
-        seat: Seat::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
+        seat: ClientSlot::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
         generator: generator.clone(),
         recorder: recorder.clone(),
         pacing: Pacing::AtOnce,

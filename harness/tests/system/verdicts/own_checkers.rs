@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use checker::{
-    AwaitedData, Budget, Checker, Finding, Function, History, Promise, Terms, Value, Verdict,
+    AwaitedData, Budget, Checker, Finding, Function, History, Property, Terms, Value, Verdict,
 };
 use harness::plan::Plan;
 use harness::plan::suite::Suite;
@@ -78,7 +78,7 @@ impl Checker for Mailbox {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let mut finding = Promise::AtLeastOnce.checker(&Terms::default()).check(history);
+        let mut finding = Property::AtLeastOnce.checker(&Terms::default()).check(history);
         for anomaly in &mut finding.anomalies {
             "undelivered letter".clone_into(&mut anomaly.name);
         }

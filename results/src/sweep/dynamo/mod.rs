@@ -36,7 +36,7 @@ use self::convergence::Convergence;
 use self::freshness::Cost;
 pub use self::level::Level;
 pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
-use super::{Cell, Promise, Samples, Share, Sweep};
+use super::{Cell, PropertyVerdict, Samples, Share, Sweep};
 use crate::directory::{RunDirectory, write_report};
 use crate::report::files::{RenderError, json, load_history};
 use crate::text::display_name::sweep_fault;
@@ -269,7 +269,7 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
     }
     let mut problems: BTreeMap<&str, Vec<&Cell>> = BTreeMap::new();
     for cell in &sweep.cells {
-        let problem = if cell.promises.iter().any(Promise::contradicts_theory) {
+        let problem = if cell.promises.iter().any(PropertyVerdict::contradicts_theory) {
             "A guaranteed property was violated"
         } else if is_violated(cell, "convergence") {
             "The replicas had not converged after `phases.quiesce`"

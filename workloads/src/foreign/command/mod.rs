@@ -41,7 +41,7 @@ use crate::driver::ClientOptions;
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
 use crate::promise::Datatype;
-use crate::trouble::{is_read, unanswered};
+use crate::request_error::{is_read, unanswered};
 
 /// In reply to a read, this error is an observation: the key has no value.
 const KEY_DOES_NOT_EXIST: u32 = 20;

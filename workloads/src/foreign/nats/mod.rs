@@ -28,12 +28,12 @@ use std::{io, iter};
 
 use checker::{Function, Value};
 
-use super::{Login, NOT_REPLICA, Standing, definite};
+use super::{Leadership, Login, NOT_REPLICA, definite};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::generator::Invocation;
+use crate::request_error::unanswered;
 use crate::resp_client::Answer;
-use crate::trouble::unanswered;
 use connection::{Connection, Error};
 
 /// The most replicas that a stream can have.
@@ -168,16 +168,16 @@ pub(super) async fn prepare(server: SocketAddr, login: &Login, replicas: usize) 
 
 /// Returns whether a server leads the stream, and the leader's last sequence number. Fails if the
 /// leader knows that the server's replica has not caught up.
-pub(super) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Standing> {
+pub(super) async fn standing(server: SocketAddr, login: &Login) -> io::Result<Leadership> {
     let mut connection = Connection::open(server, login).await?;
     let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
-        return Ok(Standing::default());
+        return Ok(Leadership::default());
     };
     let name = &connection.server;
     if !info.is_current_on(name) && !info.excludes(name) {
         return Err(io::Error::other("its copy of the stream is not current"));
     }
-    Ok(Standing::at(info.cluster.is_led_by(name), info.state.last_seq))
+    Ok(Leadership::at(info.cluster.is_led_by(name), info.state.last_seq))
 }
 
 /// Returns whether a server leads the stream, and the last sequence number of its own replica, if it
@@ -187,14 +187,14 @@ pub(super) async fn replica_standing(
     server: SocketAddr,
     login: &Login,
     timeout: Duration,
-) -> io::Result<Standing> {
+) -> io::Result<Leadership> {
     let mut connection = Connection::open(server, login).await?;
     let Some(info) = stream::info(&mut connection, "-").await.map_err(io::Error::other)? else {
-        return Ok(Standing::default());
+        return Ok(Leadership::default());
     };
     if info.excludes(&connection.server) {
-        return Ok(Standing::at(false, info.state.last_seq));
+        return Ok(Leadership::at(false, info.state.last_seq));
     }
     let last_seq = replica::last_seq(&mut connection, timeout).await.map_err(io::Error::other)?;
-    Ok(Standing::at(info.cluster.is_led_by(&connection.server), last_seq))
+    Ok(Leadership::at(info.cluster.is_led_by(&connection.server), last_seq))
 }

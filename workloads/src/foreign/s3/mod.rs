@@ -31,7 +31,7 @@ use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::filler;
 use crate::generator::Invocation;
-use crate::trouble::unanswered;
+use crate::request_error::unanswered;
 
 /// Error 10 of the client protocol, "not supported", makes the harness fall back to ordinary reads.
 const NO_LOCAL_READS: &str = "error 10: S3 has no local reads";

@@ -18,7 +18,7 @@ use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writ
 use crate::elements;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::foreign::etcd::CONDITIONS;
-use crate::foreign::{Speaks, definite};
+use crate::foreign::{Protocol, definite};
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
 
@@ -70,7 +70,8 @@ impl EtcdSession {
     ) -> io::Result<EtcdSession> {
         let etcd = EtcdClient::log_in(address, &connector.login).await.map_err(io::Error::other)?;
         let (has_lists, reads) = (connector.options.has_lists, connector.etcd_reads());
-        let conditions = if connector.server == Speaks::EtcdTransactions { CONDITIONS } else { 0 };
+        let conditions =
+            if connector.server == Protocol::EtcdTransactions { CONDITIONS } else { 0 };
         Ok(EtcdSession { etcd, has_lists, reads, conditions })
     }
 

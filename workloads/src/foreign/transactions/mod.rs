@@ -23,7 +23,7 @@ use std::time::Duration;
 use checker::{Function, Value};
 
 use super::command::{BrokenClient, CommandConnector};
-use super::{Login, Speaks};
+use super::{Login, Protocol};
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::driver::ClientOptions;
 use crate::etcd::Reads;
@@ -37,7 +37,7 @@ const OVERDRAWN: &str = "insufficient funds";
 /// Opens clients that run transactions.
 #[derive(Clone)]
 pub(crate) struct TransactionConnector {
-    pub(crate) server: Speaks,
+    pub(crate) server: Protocol,
     pub(super) login: Login,
     /// Set for a subprocess client.
     pub(super) command: Option<CommandConnector>,
@@ -130,13 +130,13 @@ impl TransactionConnector {
     async fn open(&self, address: SocketAddr, timeout: Duration) -> io::Result<Box<dyn Client>> {
         let limit = Some(timeout);
         Ok(match &self.server {
-            Speaks::Postgres | Speaks::PostgresImpatient => {
+            Protocol::Postgres | Protocol::PostgresImpatient => {
                 self.client(postgres::PostgresSession::open(self, address, timeout).await?, limit)
             }
-            Speaks::Redis | Speaks::RedisWait => {
+            Protocol::Redis | Protocol::RedisWait => {
                 self.client(redis::RedisSession::open(self, address, timeout).await?, limit)
             }
-            Speaks::Etcd | Speaks::EtcdSerializable | Speaks::EtcdTransactions => {
+            Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions => {
                 self.client(etcd::EtcdSession::open(self, address).await?, limit)
             }
             _ => return Err(io::Error::other("this server has no transactions")),
@@ -145,7 +145,7 @@ impl TransactionConnector {
 
     /// Returns from where a member of etcd answers reads.
     fn etcd_reads(&self) -> Reads {
-        let is_local = self.replica_reads || self.server == Speaks::EtcdSerializable;
+        let is_local = self.replica_reads || self.server == Protocol::EtcdSerializable;
         if is_local { Reads::Serializable } else { Reads::Linearizable }
     }
 

@@ -29,7 +29,7 @@ use tokio_postgres::{Error, NoTls, Row, Statement};
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::driver::ClientOptions;
 use crate::foreign::postgres::{self, NOT_REPLICATED, SHOW_WARNINGS, told};
-use crate::foreign::{Speaks, definite};
+use crate::foreign::{Protocol, definite};
 use crate::transactions::micro_op::{Action, MicroOp};
 use crate::transactions::{SqlIsolation, Transfer};
 
@@ -90,7 +90,7 @@ impl PostgresSession {
             None
         };
         let replica_at = is_replica.then(Instant::now);
-        let patience = (connector.server == Speaks::PostgresImpatient).then_some(timeout / 2);
+        let patience = (connector.server == Protocol::PostgresImpatient).then_some(timeout / 2);
         Ok(PostgresSession {
             client,
             read,

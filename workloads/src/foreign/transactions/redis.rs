@@ -21,11 +21,11 @@ use crate::elements::integer;
 use crate::foreign::command::BrokenClient;
 use crate::foreign::redirection::refuse_shards;
 use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary, open};
-use crate::foreign::{Speaks, definite};
+use crate::foreign::{Protocol, definite};
+use crate::request_error::RequestError;
 use crate::resp_client::garbled;
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
-use crate::trouble::Trouble;
 
 pub(super) struct RedisSession {
     connection: Connection,
@@ -48,7 +48,7 @@ impl RedisSession {
         let mut connection = open(address, &connector.login, timeout).await?;
         let role = connection.request(&["ROLE"]).await;
         let is_replica = !is_primary(&role.map_err(|error| io::Error::other(error.to_string()))?);
-        let waits = (connector.server == Speaks::RedisWait).then_some(timeout / 2);
+        let waits = (connector.server == Protocol::RedisWait).then_some(timeout / 2);
         let (has_lists, replica_reads) = (connector.options.has_lists, connector.replica_reads);
         Ok(RedisSession { connection, has_lists, waits, is_replica, replica_reads, broken: None })
     }
@@ -145,13 +145,13 @@ fn name(database: &str, key: i64) -> String {
     format!("{database}/{key}")
 }
 
-fn unknown(trouble: &Trouble) -> Failure {
+fn unknown(trouble: &RequestError) -> Failure {
     Failure::Unknown(trouble.to_string())
 }
 
-fn first_error(replies: &[Reply]) -> Option<Trouble> {
+fn first_error(replies: &[Reply]) -> Option<RequestError> {
     replies.iter().find_map(|reply| match reply {
-        Reply::Error(text) => Some(Trouble::Refused(text.clone())),
+        Reply::Error(text) => Some(RequestError::Refused(text.clone())),
         _ => None,
     })
 }
@@ -161,7 +161,7 @@ fn executed(replies: &[Reply], steps: usize) -> Result<&[Reply], Failure> {
     match replies.last() {
         Some(Reply::Array(results)) if results.len() == steps => Ok(results),
         Some(Reply::Nil) => Err(Failure::Aborted("a watched key has changed".to_owned())),
-        Some(Reply::Error(text)) if definite::in_redis(&Trouble::Refused(text.clone())) => {
+        Some(Reply::Error(text)) if definite::in_redis(&RequestError::Refused(text.clone())) => {
             Err(match first_error(replies) {
                 Some(cause) if cause.begins_with(&ELSEWHERE) => {
                     Failure::NotPrimary(cause.to_string())

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use checker::Function;
 use tokio::io::{self, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{TIMEOUT, connect, invoke, postgres};
 
 /// Abandons a write once `marker` has arrived. `backend` answers the requests before it.
-async fn assert_closes(protocol: Speaks, marker: &str, backend: SocketAddr) {
+async fn assert_closes(protocol: Protocol, marker: &str, backend: SocketAddr) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let write =
@@ -49,10 +49,10 @@ async fn relay_until(
 async fn dropping_a_client_closes_its_connection_in_mid_request() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let silent = listener.local_addr().unwrap();
-    assert_closes(Speaks::S3, "PUT", silent).await;
-    assert_closes(Speaks::Etcd, "k:1", silent).await;
+    assert_closes(Protocol::S3, "PUT", silent).await;
+    assert_closes(Protocol::Etcd, "k:1", silent).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let primary = listener.local_addr().unwrap();
     tokio::spawn(postgres::serve(listener, Vec::new()));
-    assert_closes(Speaks::Postgres, "INSERT", primary).await;
+    assert_closes(Protocol::Postgres, "INSERT", primary).await;
 }

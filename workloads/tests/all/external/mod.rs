@@ -12,12 +12,12 @@ use std::time::Duration;
 use checker::{Checker, Convergence, Function, History, Value, Verdict};
 use serde_json::json;
 use serde_yaml::with::singleton_map;
-use workloads::{Client, Completion, Invocation, Speaks, WorkloadSpec};
+use workloads::{Client, Completion, Invocation, Protocol, WorkloadSpec};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Connects a client of the workload with this name.
-async fn connect(protocol: Speaks, workload: &str, server: SocketAddr) -> Box<dyn Client> {
+async fn connect(protocol: Protocol, workload: &str, server: SocketAddr) -> Box<dyn Client> {
     let yaml = format!("{workload}: {{}}");
     let spec: WorkloadSpec =
         singleton_map::deserialize(serde_yaml::Deserializer::from_str(&yaml)).unwrap();
@@ -61,7 +61,7 @@ fn convergence_needs_an_individual_answer_of_each_node() {
         }
         let history =
             History::parse(events.map(|it| it.to_string()).join("\n").as_bytes()).unwrap();
-        let checker = Convergence::new("k").with_replicas(Speaks::RedisCluster.replicas(2));
+        let checker = Convergence::new("k").with_replicas(Protocol::RedisCluster.replicas(2));
         assert_eq!(checker.check(&history).verdict, expected, "{version}, {error}");
     }
 }

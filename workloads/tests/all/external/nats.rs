@@ -8,7 +8,7 @@ use checker::Function;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{TIMEOUT, connect, invoke};
 
@@ -46,7 +46,7 @@ async fn start(script: impl Into<Script>) -> SocketAddr {
 }
 
 async fn outcome(f: Function, script: impl Into<Script>) -> String {
-    invoke(&mut *connect(Speaks::Nats, "set", start(script).await).await, f).await
+    invoke(&mut *connect(Protocol::Nats, "set", start(script).await).await, f).await
 }
 
 fn reply(body: &Json) -> String {
@@ -81,7 +81,7 @@ async fn a_follower_that_its_leader_calls_current_reports_its_own_progress() {
     // The second request is never answered.
     let consumers = vec![consumer("n2", 9), String::new(), consumer("n1", 4)];
     let server = start([(INFO, info(Some("n2"), "n1", 9)), (CREATE, consumers)]).await;
-    let standing = Speaks::Nats.replica_standing(server, TIMEOUT).await.unwrap().unwrap();
+    let standing = Protocol::Nats.replica_standing(server, TIMEOUT).await.unwrap().unwrap();
     assert_eq!(standing.progress, "4");
 }
 

@@ -5,7 +5,7 @@ use std::io;
 use checker::Function;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{connect, invoke};
 
@@ -48,7 +48,7 @@ async fn write(tag: u8, fields: &str) -> String {
     let address = listener.local_addr().unwrap();
     let fields = format!("{}\0Mtext\0\0", fields.replace(' ', "\0"));
     tokio::spawn(serve(listener, frame(tag, fields.as_bytes())));
-    invoke(&mut *connect(Speaks::Postgres, "register", address).await, Function::Write).await
+    invoke(&mut *connect(Protocol::Postgres, "register", address).await, Function::Write).await
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use checker::Function;
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{connect, invoke};
 use crate::fake::{Fake, say};
@@ -27,7 +27,7 @@ async fn a_write_fails_only_if_redis_rejected_the_command() {
             _ => say(PRIMARY),
         })
         .await;
-        for protocol in [Speaks::Redis, Speaks::RedisCluster] {
+        for protocol in [Protocol::Redis, Protocol::RedisCluster] {
             let mut client = connect(protocol, "register", server.address).await;
             assert_eq!(invoke(&mut *client, Function::Write).await, format!("{outcome} {error}"));
         }
@@ -49,7 +49,7 @@ async fn a_demoted_primary_answers_no_reads() {
             _ => say("+OK\r\n"),
         })
         .await;
-        let mut client = connect(Speaks::Redis, workload, server.address).await;
+        let mut client = connect(Protocol::Redis, workload, server.address).await;
         assert_eq!(invoke(&mut *client, f).await, "fail READONLY it is a replica");
         assert!(client.is_elsewhere());
     }
@@ -68,7 +68,7 @@ async fn a_cluster_replica_answers_only_replica_reads() {
         }
     })
     .await;
-    let mut client = connect(Speaks::RedisCluster, "register", replica.address).await;
+    let mut client = connect(Protocol::RedisCluster, "register", replica.address).await;
     assert_eq!(invoke(&mut *client, Function::ReadReplica).await, "ok 1");
     assert_eq!(invoke(&mut *client, Function::Read).await, "ok 2");
 }
@@ -84,7 +84,7 @@ async fn only_a_node_of_another_shard_is_no_replica() {
             _ => say("+OK\r\n"),
         })
         .await;
-        let mut client = connect(Speaks::RedisCluster, "register", server.address).await;
+        let mut client = connect(Protocol::RedisCluster, "register", server.address).await;
         let outcome = invoke(&mut *client, Function::ReadReplica).await;
         assert_eq!(outcome.starts_with("fail NOTREPLICA"), is_other_shard, "{outcome}");
         assert_eq!(client.is_usable(), is_other_shard);
@@ -120,7 +120,7 @@ async fn a_redirection_is_followed_however_it_names_its_destination() {
         ("ASK 6 localhost:1".to_owned(), Some(&nodes)),
     ] {
         let server = redirecting(error.clone(), nodes.cloned()).await;
-        let mut client = connect(Speaks::RedisCluster, "register", server.address).await;
+        let mut client = connect(Protocol::RedisCluster, "register", server.address).await;
         assert_eq!(invoke(&mut *client, Function::Write).await, "ok 7", "{error}");
         let requests = owner.requests();
         let was_asking = requests.iter().rev().nth(1).is_some_and(|it| it[0] == "ASKING");
@@ -137,21 +137,21 @@ async fn a_redirection_that_cannot_be_followed_is_a_failure_of_the_client() {
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let closed = socket.local_addr().unwrap().to_string();
     for (protocol, workload, f, endpoint, about, is_broken) in [
-        (Speaks::RedisCluster, "register", Function::Write, "?:1", None, true),
-        (Speaks::RedisCluster, "register", Function::Write, ":0", None, false),
-        (Speaks::RedisCluster, "register", Function::Write, &closed, mapped, true),
+        (Protocol::RedisCluster, "register", Function::Write, "?:1", None, true),
+        (Protocol::RedisCluster, "register", Function::Write, ":0", None, false),
+        (Protocol::RedisCluster, "register", Function::Write, &closed, mapped, true),
         (
-            Speaks::RedisCluster,
+            Protocol::RedisCluster,
             "register",
             Function::Write,
             &closed,
             Some("b 127.0.0.1:9@2 master\n".to_owned()),
             false,
         ),
-        (Speaks::RedisCluster, "register", Function::Write, &closed, None, true),
-        (Speaks::Redis, "register", Function::Write, "127.0.0.1:1", shards(3), true),
-        (Speaks::Redis, "append", Function::Txn, "127.0.0.1:1", shards(3), true),
-        (Speaks::Redis, "register", Function::Write, "127.0.0.1:1", shards(1), false),
+        (Protocol::RedisCluster, "register", Function::Write, &closed, None, true),
+        (Protocol::Redis, "register", Function::Write, "127.0.0.1:1", shards(3), true),
+        (Protocol::Redis, "append", Function::Txn, "127.0.0.1:1", shards(3), true),
+        (Protocol::Redis, "register", Function::Write, "127.0.0.1:1", shards(1), false),
     ] {
         let server = redirecting(format!("MOVED 5 {endpoint}"), about).await;
         let mut client = connect(protocol, workload, server.address).await;

@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, Receiver};
 use checker::Function::{self, Add, Cas, Delete, Read, ReadReplica, Write};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::{connect, invoke};
 
@@ -32,7 +32,7 @@ impl Server {
     }
 
     async fn invoke(&self, workload: &str, f: Function) -> String {
-        invoke(&mut *connect(Speaks::S3, workload, self.address).await, f).await
+        invoke(&mut *connect(Protocol::S3, workload, self.address).await, f).await
     }
 
     fn requests(&self) -> Vec<String> {
@@ -158,7 +158,7 @@ async fn cas_needs_a_server_that_refuses_a_wrong_etag_and_accepts_the_right_one(
         (412, 503, "Err("),
     ] {
         let server = Server::start([200, 200, wrong, right].map(|it| reply(it, "")).into()).await;
-        let result = format!("{:?}", Speaks::S3.probe_cas(server.address).await);
+        let result = format!("{:?}", Protocol::S3.probe_cas(server.address).await);
         assert!(result.contains(expected), "{wrong}, {right}: {result}");
     }
 }
@@ -169,7 +169,7 @@ async fn a_request_is_signed_again_for_the_region_that_its_refusal_names() {
         "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-1</Region></Error>";
     let server =
         Server::start(vec![reply(400, refusal), reply(200, ""), reply(400, refusal)]).await;
-    let mut client = connect(Speaks::S3, "register", server.address).await;
+    let mut client = connect(Protocol::S3, "register", server.address).await;
     assert_eq!(invoke(&mut *client, Write).await, "ok 7");
     assert!(invoke(&mut *client, Write).await.starts_with("fail 400"));
     let signed_again = "PUT /schism/k%3A1 eu-west-1 7";
@@ -180,7 +180,7 @@ async fn a_request_is_signed_again_for_the_region_that_its_refusal_names() {
 async fn a_redirection_is_a_failure_of_the_client() {
     for (status, is_broken) in [(307, true), (503, false)] {
         let server = Server::start(vec![error(status, "Elsewhere")]).await;
-        let mut client = connect(Speaks::S3, "register", server.address).await;
+        let mut client = connect(Protocol::S3, "register", server.address).await;
         invoke(&mut *client, Read).await;
         assert_eq!(client.broken().is_some(), is_broken, "{status}");
     }

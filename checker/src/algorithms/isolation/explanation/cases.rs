@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::edges::in_order;
 use super::{Witness, bare_name, key_name, tell_cycle};
-use crate::algorithms::isolation::proof::{Fact, Ground, assumptions};
+use crate::algorithms::isolation::proof::{Fact, OrderReason, assumptions};
 use crate::algorithms::isolation::refutation::Refutation;
 use crate::algorithms::isolation::table::Table;
 use crate::algorithms::isolation::versions::Basis;
@@ -21,7 +21,7 @@ const CASES_SHOWN: usize = 12;
 pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
     let (Refutation { level, cases, name, .. }, part) = (refutation, table.part(&refutation.txns));
     let keys = cases.iter().flatten().flat_map(|fact| match &fact.ground {
-        Some(Ground::Implied(cause)) => [fact.key, cause.key],
+        Some(OrderReason::Implied(cause)) => [fact.key, cause.key],
         _ => [fact.key, None],
     });
     let keys: Vec<Value> =
@@ -65,7 +65,7 @@ fn only_on(keys: &[Value], mut operation: Operation) -> Operation {
 
 fn tell_cases(witness: &Witness<'_>, cases: &[Vec<Fact>]) -> String {
     let open =
-        cases.iter().flatten().filter(|fact| matches!(fact.ground, Some(Ground::Assumed(_))));
+        cases.iter().flatten().filter(|fact| matches!(fact.ground, Some(OrderReason::Assumed(_))));
     let keys: BTreeSet<usize> = open.filter_map(|fact| fact.key).collect();
     let keys: Vec<String> =
         keys.iter().map(|key| key_name(witness.table, &witness.table.keys[*key])).collect();
@@ -127,10 +127,10 @@ fn reason(witness: &Witness<'_>, fact: &Fact) -> String {
         (_, false) => format!("{from} wrote {old} to {name}, which {to} overwrote with {new}"),
     };
     match &fact.ground {
-        Some(Ground::Known(Basis::Given(low, high))) => {
+        Some(OrderReason::Known(Basis::Given(low, high))) => {
             format!("{claim} (versions {low} and {high})")
         }
-        Some(Ground::Implied(cause)) => {
+        Some(OrderReason::Implied(cause)) => {
             format!("{claim} ({new} is newer because {})", reason(witness, cause))
         }
         _ => claim,

@@ -16,7 +16,7 @@ use crate::ledger::{Entry, Ledger};
 use crate::operation::{Operation, Outcome};
 use crate::search::{Budget, Interval};
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 type Decoder<Context, T> = Box<dyn Fn(&Context, &Value) -> Option<T> + Send + Sync>;
 
@@ -88,24 +88,24 @@ impl<M: SequentialModel> ModelChecker<M> {
     }
 
     /// Returns `None` if the key has nothing to check, because no operation succeeded.
-    fn check_key(&self, ledger: &Ledger, numbers: &[u32]) -> Option<Judgement> {
+    fn check_key(&self, ledger: &Ledger, numbers: &[u32]) -> Option<KeyResult> {
         if !ledger.has_real_time() {
-            return Some(Judgement::Open(
+            return Some(KeyResult::Open(
                 Reason::NoRealTime.because("the history has no real-time order"),
             ));
         }
         let entries = || numbers.iter().map(|number| ledger.entry(*number));
         let operations: Vec<_> = match entries().map(|it| self.decode(ledger, it)).collect() {
             Ok(operations) => operations,
-            Err(why) => return Some(Judgement::Open(Reason::UnsupportedOperation.because(why))),
+            Err(why) => return Some(KeyResult::Open(Reason::UnsupportedOperation.because(why))),
         };
         if !entries().any(Entry::is_ok) {
             return None;
         }
         Some(match check_operations(&self.model, &operations, &self.budget) {
-            CheckResult::Valid => Judgement::Kept,
-            CheckResult::Unknown(why) => Judgement::Open(self.budget.reason().because(why)),
-            CheckResult::Invalid(it) => Judgement::Broken(vec![to_anomaly(&it, ledger, numbers)]),
+            CheckResult::Valid => KeyResult::Kept,
+            CheckResult::Unknown(why) => KeyResult::Open(self.budget.reason().because(why)),
+            CheckResult::Invalid(it) => KeyResult::Broken(vec![to_anomaly(&it, ledger, numbers)]),
         })
     }
 

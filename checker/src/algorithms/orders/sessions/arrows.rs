@@ -19,7 +19,7 @@
 use crate::algorithms::orders::clocks::Halted;
 use crate::algorithms::orders::graph::Graph;
 use crate::algorithms::orders::registers::{Registers, Source};
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::sessions::suspects::Suspects;
 use crate::algorithms::orders::sorting::Cycle;
 use crate::search::Budget;
@@ -43,8 +43,8 @@ pub(crate) struct Within<'w> {
 
 /// The reason why one write comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Ground {
-    Promise(Promise),
+pub(crate) enum OrderReason {
+    SessionGuarantee(SessionGuarantee),
     /// A compare-and-set found the first value and left the second.
     Swap,
     /// The first write was acknowledged before the second began.
@@ -62,7 +62,7 @@ pub(crate) struct Arrow {
     pub(crate) head: u32,
     /// The two steps that prove the edge. On a path over auxiliary nodes, those of its last edge
     /// count.
-    pub(crate) ground: Ground,
+    pub(crate) ground: OrderReason,
     pub(crate) by: (u32, u32),
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct Arrow {
 /// the read that returned the initial state.
 #[derive(Clone, Copy)]
 pub(crate) struct Fault {
-    pub(crate) promise: Promise,
+    pub(crate) promise: SessionGuarantee,
     pub(crate) first: u32,
     pub(crate) read: u32,
 }
@@ -78,7 +78,7 @@ pub(crate) struct Fault {
 /// The edges that `promises` require, and the contradictions found on the way.
 pub(crate) struct Arrows<'r, 'l> {
     pub(crate) registers: &'r Registers<'l>,
-    pub(crate) promises: &'r [Promise],
+    pub(crate) promises: &'r [SessionGuarantee],
     /// The steps between which edges are added; between all if `None`.
     suspects: Option<&'r Suspects>,
     pub(crate) drawn: Vec<Arrow>,
@@ -109,7 +109,7 @@ impl<'r, 'l> Arrows<'r, 'l> {
     /// limit was reached.
     pub(crate) fn of(
         registers: &'r Registers<'l>,
-        promises: &'r [Promise],
+        promises: &'r [SessionGuarantee],
         is_real_time: bool,
         within: &Within<'r>,
     ) -> Result<Arrows<'r, 'l>, Halted> {
@@ -124,7 +124,7 @@ impl<'r, 'l> Arrows<'r, 'l> {
 
     fn none(
         registers: &'r Registers<'l>,
-        promises: &'r [Promise],
+        promises: &'r [SessionGuarantee],
         suspects: Option<&'r Suspects>,
     ) -> Arrows<'r, 'l> {
         let (drawn, faults, bare, self_edges) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
@@ -132,14 +132,14 @@ impl<'r, 'l> Arrows<'r, 'l> {
     }
 
     /// Whether `promise` is being checked.
-    pub(crate) fn has(&self, promise: Promise) -> bool {
+    pub(crate) fn has(&self, promise: SessionGuarantee) -> bool {
         self.promises.contains(&promise)
     }
 
     /// Adds the constraints that follow from single keys within each session.
     fn of_sessions(&mut self) {
         let registers = self.registers;
-        let is_on = Promise::ALL.map(|promise| self.has(promise));
+        let is_on = SessionGuarantee::ALL.map(|promise| self.has(promise));
         let nothing = Memory { session: NOTHING, written: NOTHING, seen: None, last_seen: NOTHING };
         let mut memories = vec![nothing; registers.keys.len()];
         for number in registers.sessions.iter().flatten().copied() {
@@ -154,11 +154,11 @@ impl<'r, 'l> Arrows<'r, 'l> {
     }
 
     /// Adds an edge if both steps can be on a common cycle.
-    pub(crate) fn draw(&mut self, tail: u32, head: u32, ground: Ground, by: (u32, u32)) {
+    pub(crate) fn draw(&mut self, tail: u32, head: u32, ground: OrderReason, by: (u32, u32)) {
         let steps = self.registers.steps.len() as u32;
         let joins = |suspects: &Suspects| suspects.joins(tail % steps, head % steps);
         // Real-time nodes have no path back to their write, so they are not in its component.
-        if ground != Ground::RealTime && !self.suspects.is_none_or(joins) {
+        if ground != OrderReason::RealTime && !self.suspects.is_none_or(joins) {
             return;
         }
         self.drawn.push(Arrow { tail, head, ground, by });
@@ -186,23 +186,23 @@ impl<'r, 'l> Arrows<'r, 'l> {
             return;
         }
         if own && memory.written != NOTHING {
-            let (promise, first) = (Promise::ReadYourWrites, memory.written);
+            let (promise, first) = (SessionGuarantee::ReadYourWrites, memory.written);
             match source {
                 Source::Of(write) => {
                     // With monotonic writes, the last write of the session comes after all earlier
                     // ones.
                     let tail = if writes { first } else { self.written(first) };
-                    self.draw(tail, write, Ground::Promise(promise), (first, read));
+                    self.draw(tail, write, OrderReason::SessionGuarantee(promise), (first, read));
                 }
                 _ => self.faults.push(Fault { promise, first, read }),
             }
         }
         if reads && let Some((first, Source::Of(before))) = memory.seen {
-            let promise = Promise::MonotonicReads;
+            let promise = SessionGuarantee::MonotonicReads;
             match source {
                 Source::Of(write) if write == before => {}
                 Source::Of(write) => {
-                    self.draw(before, write, Ground::Promise(promise), (first, read));
+                    self.draw(before, write, OrderReason::SessionGuarantee(promise), (first, read));
                 }
                 _ => self.faults.push(Fault { promise, first, read }),
             }
@@ -213,16 +213,19 @@ impl<'r, 'l> Arrows<'r, 'l> {
             self.self_edges.push(Arrow {
                 tail: write,
                 head: write,
-                ground: Ground::Swap,
+                ground: OrderReason::Swap,
                 by: (read, write),
             });
         }
         if follow && self.registers.is_session_order(read, write) {
-            let ground = Ground::Promise(Promise::WritesFollowReads);
+            let ground = OrderReason::SessionGuarantee(SessionGuarantee::WritesFollowReads);
             self.self_edges.push(Arrow { tail: write, head: write, ground, by: (read, write) });
         }
         if follow && !reads {
-            let (ground, seen) = (Ground::Promise(Promise::WritesFollowReads), self.seen(read));
+            let (ground, seen) = (
+                OrderReason::SessionGuarantee(SessionGuarantee::WritesFollowReads),
+                self.seen(read),
+            );
             self.draw(write, seen, ground, (read, read));
             if memory.last_seen != NOTHING {
                 self.draw(self.seen(memory.last_seen), seen, ground, (read, read));
@@ -238,10 +241,10 @@ impl<'r, 'l> Arrows<'r, 'l> {
             return;
         }
         if let Source::Of(found) = step.reads {
-            self.draw(found, write, Ground::Swap, (found, write));
+            self.draw(found, write, OrderReason::Swap, (found, write));
         }
         if follow && memory.last_seen != NOTHING {
-            let ground = Ground::Promise(Promise::WritesFollowReads);
+            let ground = OrderReason::SessionGuarantee(SessionGuarantee::WritesFollowReads);
             let tail = match self.registers.step(memory.last_seen).reads {
                 // With monotonic reads, the last value read is the newest.
                 Source::Of(source) if reads => source,
@@ -252,11 +255,14 @@ impl<'r, 'l> Arrows<'r, 'l> {
             }
         }
         if writes && memory.written != NOTHING {
-            let ground = Ground::Promise(Promise::MonotonicWrites);
+            let ground = OrderReason::SessionGuarantee(SessionGuarantee::MonotonicWrites);
             self.draw(memory.written, write, ground, (memory.written, write));
         }
         if own && !writes {
-            let (ground, node) = (Ground::Promise(Promise::ReadYourWrites), self.written(write));
+            let (ground, node) = (
+                OrderReason::SessionGuarantee(SessionGuarantee::ReadYourWrites),
+                self.written(write),
+            );
             self.draw(write, node, ground, (write, write));
             if memory.written != NOTHING {
                 self.draw(self.written(memory.written), node, ground, (write, write));
@@ -286,18 +292,18 @@ impl<'r, 'l> Arrows<'r, 'l> {
             };
             while next < ended.len() && is_earlier(ended[next]) {
                 let over = self.over(ended[next]);
-                self.draw(ended[next], over, Ground::RealTime, (ended[next], ended[next]));
+                self.draw(ended[next], over, OrderReason::RealTime, (ended[next], ended[next]));
                 if let Some(before) = next.checked_sub(1).map(|before| ended[before])
                     && registers.step(before).key == registers.step(ended[next]).key
                 {
-                    self.draw(self.over(before), over, Ground::RealTime, (before, before));
+                    self.draw(self.over(before), over, OrderReason::RealTime, (before, before));
                 }
                 next += 1;
             }
             if let Some(before) = next.checked_sub(1).map(|before| ended[before])
                 && registers.step(before).key == key
             {
-                self.draw(self.over(before), write, Ground::RealTime, (before, write));
+                self.draw(self.over(before), write, OrderReason::RealTime, (before, write));
             }
         }
     }

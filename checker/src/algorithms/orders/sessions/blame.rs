@@ -10,8 +10,8 @@ use hashbrown::HashMap;
 use crate::AnomalyKind;
 use crate::algorithms::orders::patterns::cyclic_co;
 use crate::algorithms::orders::registers::{Registers, Source};
-use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Fault, Ground};
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Fault, OrderReason};
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::sessions::way::{Link, way, way_to_write};
 use crate::algorithms::orders::telling::{self, Telling};
 use crate::finding::Anomaly;
@@ -24,7 +24,7 @@ const EXPLAINED: usize = 8;
 pub(crate) struct Blame<'r, 'l> {
     registers: &'r Registers<'l>,
     /// For each key, the sets of guarantees that were reported as broken.
-    known: HashMap<u32, Vec<Vec<Promise>>>,
+    known: HashMap<u32, Vec<Vec<SessionGuarantee>>>,
     anomalies: Vec<Anomaly>,
 }
 
@@ -70,18 +70,19 @@ impl<'r, 'l> Blame<'r, 'l> {
             self.tell_bare(arrows.promises, *read);
         }
         if let Some(circle) = &arrows.circle
-            && self.is_new(circle.0[0], &[Promise::WritesFollowReads])
+            && self.is_new(circle.0[0], &[SessionGuarantee::WritesFollowReads])
         {
-            let name = Promise::WritesFollowReads.name();
+            let name = SessionGuarantee::WritesFollowReads.name();
             self.push(Anomaly { name: name.to_owned(), ..cyclic_co(self.registers, circle) });
         }
     }
 
     /// Whether no subset of `promises` was already reported as broken for the key of `step`.
     /// Records `promises` if so.
-    fn is_new(&mut self, step: u32, promises: &[Promise]) -> bool {
+    fn is_new(&mut self, step: u32, promises: &[SessionGuarantee]) -> bool {
         let known = self.known.entry(self.registers.step(step).key).or_default();
-        let explains = |fewer: &Vec<Promise>| fewer.iter().all(|one| promises.contains(one));
+        let explains =
+            |fewer: &Vec<SessionGuarantee>| fewer.iter().all(|one| promises.contains(one));
         if known.iter().any(explains) {
             return false;
         }
@@ -99,8 +100,11 @@ impl<'r, 'l> Blame<'r, 'l> {
     fn tell_cycle(&mut self, edges: &[Edge]) {
         let promises = in_order(edges.iter().flat_map(|edge| {
             let own = match edge.arrow.ground {
-                Ground::Promise(promise) => Some(promise),
-                Ground::Swap | Ground::RealTime | Ground::Held | Ground::Accepted => None,
+                OrderReason::SessionGuarantee(promise) => Some(promise),
+                OrderReason::Swap
+                | OrderReason::RealTime
+                | OrderReason::Held
+                | OrderReason::Accepted => None,
             };
             own.into_iter().chain(edge.way.iter().map(|link| link.promise))
         }));
@@ -110,7 +114,7 @@ impl<'r, 'l> Blame<'r, 'l> {
     }
 
     /// Reports a read of the initial state by a server that held a write of the key.
-    fn tell_bare(&mut self, promises: &[Promise], read: u32) {
+    fn tell_bare(&mut self, promises: &[SessionGuarantee], read: u32) {
         let registers = self.registers;
         let key = registers.step(read).key;
         let is_goal = |write: u32| registers.step(write).key == key;
@@ -132,14 +136,14 @@ impl<'r, 'l> Blame<'r, 'l> {
     }
 }
 
-fn in_order(promises: impl Iterator<Item = Promise>) -> Vec<Promise> {
-    let mut promises: Vec<Promise> = promises.collect();
+fn in_order(promises: impl Iterator<Item = SessionGuarantee>) -> Vec<SessionGuarantee> {
+    let mut promises: Vec<SessionGuarantee> = promises.collect();
     promises.sort_unstable();
     promises.dedup();
     promises
 }
 
-fn name(promises: &[Promise]) -> String {
+fn name(promises: &[SessionGuarantee]) -> String {
     let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
     if names.is_empty() {
         AnomalyKind::CyclicVersionOrder.id().to_owned()
@@ -152,9 +156,10 @@ fn name(promises: &[Promise]) -> String {
 fn steps_of(registers: &Registers<'_>, links: &[Link]) -> Vec<u32> {
     let steps = links.iter().flat_map(|link| {
         let source = match (link.promise, registers.step(link.first).reads) {
-            (Promise::MonotonicReads | Promise::WritesFollowReads, Source::Of(write)) => {
-                Some(write)
-            }
+            (
+                SessionGuarantee::MonotonicReads | SessionGuarantee::WritesFollowReads,
+                Source::Of(write),
+            ) => Some(write),
             _ => None,
         };
         [link.first, link.second].into_iter().chain(source)
@@ -187,14 +192,19 @@ fn edge(arrows: &Arrows<'_, '_>, nodes: &[u32], drawn: &HashMap<(u32, u32), Arro
     let last = drawn[&(nodes[nodes.len() - 2], head)];
     let by = match last.ground {
         // The first read that the auxiliary node stands for, and the write.
-        Ground::Promise(Promise::WritesFollowReads) => (first.by.0, last.by.1),
-        Ground::Promise(Promise::ReadYourWrites) => (tail, last.by.1),
-        Ground::Promise(Promise::MonotonicReads) | Ground::Held | Ground::Accepted => last.by,
+        OrderReason::SessionGuarantee(SessionGuarantee::WritesFollowReads) => {
+            (first.by.0, last.by.1)
+        }
+        OrderReason::SessionGuarantee(SessionGuarantee::ReadYourWrites) => (tail, last.by.1),
+        OrderReason::SessionGuarantee(SessionGuarantee::MonotonicReads)
+        | OrderReason::Held
+        | OrderReason::Accepted => last.by,
         _ => (tail, head),
     };
-    let found = if matches!(last.ground, Ground::Held | Ground::Accepted) && tail != head {
+    let found = if matches!(last.ground, OrderReason::Held | OrderReason::Accepted) && tail != head
+    {
         let (registers, promises) = (arrows.registers, arrows.promises);
-        if last.ground == Ground::Held {
+        if last.ground == OrderReason::Held {
             way(registers, promises, by.1, |write| write == tail)
         } else {
             way_to_write(registers, promises, by.1, |write| write == tail)
@@ -209,7 +219,7 @@ fn edge(arrows: &Arrows<'_, '_>, nodes: &[u32], drawn: &HashMap<(u32, u32), Arro
 /// Explains a read of the initial state after a write or read of the same session.
 fn before_initial(registers: &Registers<'_>, Fault { promise, first, read }: Fault) -> Anomaly {
     let source = match registers.step(first).reads {
-        Source::Of(write) if promise == Promise::MonotonicReads => Some(write),
+        Source::Of(write) if promise == SessionGuarantee::MonotonicReads => Some(write),
         _ => None,
     };
     let steps = [first, read].into_iter().chain(source);
@@ -226,7 +236,7 @@ fn before_initial(registers: &Registers<'_>, Fault { promise, first, read }: Fau
     })
 }
 
-fn cyclic(registers: &Registers<'_>, promises: &[Promise], edges: &[Edge]) -> Anomaly {
+fn cyclic(registers: &Registers<'_>, promises: &[SessionGuarantee], edges: &[Edge]) -> Anomaly {
     let steps = edges.iter().flat_map(|Edge { arrow, way }| {
         [arrow.tail, arrow.by.0, arrow.by.1].into_iter().chain(steps_of(registers, way))
     });
@@ -254,10 +264,10 @@ fn linked(telling: &Telling<'_, '_>, Link { promise, first, second }: &Link) -> 
     }
     let session = telling.session(*second);
     match promise {
-        Promise::ReadYourWrites | Promise::MonotonicWrites => {
+        SessionGuarantee::ReadYourWrites | SessionGuarantee::MonotonicWrites => {
             format!("{session} did {before} before {after} ({promise})")
         }
-        Promise::MonotonicReads | Promise::WritesFollowReads => {
+        SessionGuarantee::MonotonicReads | SessionGuarantee::WritesFollowReads => {
             let value = telling.value(*first);
             format!("{session} did {before}, which returned {value}, before {after} ({promise})")
         }
@@ -271,35 +281,35 @@ fn why(telling: &Telling<'_, '_>, Edge { arrow: edge, way }: &Edge) -> String {
     let (first, second) = (telling.label(edge.by.0), telling.label(edge.by.1));
     let session = telling.session(edge.by.1);
     let because = match edge.ground {
-        Ground::Promise(promise @ Promise::ReadYourWrites) => {
+        OrderReason::SessionGuarantee(promise @ SessionGuarantee::ReadYourWrites) => {
             let value = telling.value(edge.by.1);
             format!(
                 "{session} did it before {second}, which returned {value}, the value of {head} ({promise})"
             )
         }
-        Ground::Promise(promise @ Promise::MonotonicReads) => format!(
+        OrderReason::SessionGuarantee(promise @ SessionGuarantee::MonotonicReads) => format!(
             "{session} did {first}, which returned {}, before {second}, which returned {} ({promise})",
             telling.value(edge.by.0),
             telling.value(edge.by.1)
         ),
-        Ground::Promise(promise @ Promise::MonotonicWrites) => {
+        OrderReason::SessionGuarantee(promise @ SessionGuarantee::MonotonicWrites) => {
             format!("{session} did it first ({promise})")
         }
-        Ground::Promise(promise @ Promise::WritesFollowReads) => {
+        OrderReason::SessionGuarantee(promise @ SessionGuarantee::WritesFollowReads) => {
             let value = telling.value(edge.by.0);
             format!("{session} did {first}, which returned {value}, before {head} ({promise})")
         }
-        Ground::Swap => format!("{head} found {} and replaced it", telling.value(edge.head)),
-        Ground::Held => {
+        OrderReason::Swap => format!("{head} found {} and replaced it", telling.value(edge.head)),
+        OrderReason::Held => {
             let value = telling.value(edge.by.1);
             let because = holds(telling, edge.tail, edge.by.1, way);
             format!("{because}, and {second} returned {value}, the value of {head}")
         }
-        Ground::Accepted => {
+        OrderReason::Accepted => {
             let because = holds(telling, edge.tail, edge.by.1, way);
             format!("{because} when {head} was accepted")
         }
-        Ground::RealTime => format!("{tail} was acknowledged before {head} began"),
+        OrderReason::RealTime => format!("{tail} was acknowledged before {head} began"),
     };
     format!("{tail} comes before {head}, because {because}")
 }

@@ -23,7 +23,7 @@
 
 use crate::algorithms::orders::clocks::{Halted, NOWHERE, Pool, Visitor, readers};
 use crate::algorithms::orders::registers::{Registers, Source};
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::search::Budget;
 
 /// Visits each read whose source is known, with the clocks of its database and of its source, and
@@ -31,7 +31,7 @@ use crate::search::Budget;
 /// that `order` has sources before their reads.
 pub(crate) fn walk(
     registers: &Registers<'_>,
-    promises: &[Promise],
+    promises: &[SessionGuarantee],
     order: impl IntoIterator<Item = u32>,
     budget: &Budget,
     visitor: &mut impl Visitor,
@@ -69,11 +69,11 @@ struct Databases<'r, 'l> {
 }
 
 impl<'r, 'l> Databases<'r, 'l> {
-    fn of(registers: &'r Registers<'l>, promises: &[Promise]) -> Databases<'r, 'l> {
+    fn of(registers: &'r Registers<'l>, promises: &[SessionGuarantee]) -> Databases<'r, 'l> {
         let has = |promise| promises.contains(&promise);
-        let own = has(Promise::ReadYourWrites);
-        let reads = has(Promise::MonotonicReads);
-        let follow = has(Promise::WritesFollowReads);
+        let own = has(SessionGuarantee::ReadYourWrites);
+        let reads = has(SessionGuarantee::MonotonicReads);
+        let follow = has(SessionGuarantee::WritesFollowReads);
         let (steps, width) = (registers.steps.len(), registers.sessions.len());
         let mut pool = Pool::of(width);
         let wakes: Vec<u32> = (0..width).map(|_| pool.empty()).collect();

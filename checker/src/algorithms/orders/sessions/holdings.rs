@@ -8,17 +8,19 @@
 
 use crate::algorithms::orders::clocks::{Halted, Visitor};
 use crate::algorithms::orders::registers::Source;
-use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Ground, Within};
+use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, OrderReason, Within};
 use crate::algorithms::orders::sessions::database;
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::writers::Writers;
 
 impl Arrows<'_, '_> {
     /// Adds an edge from the writes in each database to the newest one, which the read returned.
     pub(crate) fn of_databases(&mut self, within: &Within<'_>) -> Result<(), Halted> {
         let (registers, promises) = (self.registers, self.promises);
-        let (writes, follow) =
-            (self.has(Promise::MonotonicWrites), self.has(Promise::WritesFollowReads));
+        let (writes, follow) = (
+            self.has(SessionGuarantee::MonotonicWrites),
+            self.has(SessionGuarantee::WritesFollowReads),
+        );
         if follow && let Err(cycle) = within.order {
             self.circle = Some(cycle.clone());
             return Ok(());
@@ -48,9 +50,9 @@ impl Arrows<'_, '_> {
     /// Returns the node for everything that a session put into a database up to its step `held`.
     fn node_of(&self, held: u32) -> u32 {
         match self.registers.step(held).reads {
-            _ if self.has(Promise::MonotonicWrites) => held,
+            _ if self.has(SessionGuarantee::MonotonicWrites) => held,
             // With monotonic reads, the last value read is the newest.
-            Source::Of(source) if self.has(Promise::MonotonicReads) => source,
+            Source::Of(source) if self.has(SessionGuarantee::MonotonicReads) => source,
             _ => self.seen(held),
         }
     }
@@ -76,13 +78,13 @@ impl Visitor for Holder<'_, '_, '_> {
         if !self.within.suspects.covers(returned) {
             return;
         }
-        self.newest(returned, held, source, Ground::Held, read);
+        self.newest(returned, held, source, OrderReason::Held, read);
     }
 
     fn accept(&mut self, write: u32, held: &[u32]) {
         if self.within.suspects.covers(write) {
             let nothing = std::mem::take(&mut self.nothing);
-            self.newest(write, held, &nothing, Ground::Accepted, write);
+            self.newest(write, held, &nothing, OrderReason::Accepted, write);
             self.nothing = nothing;
         }
     }
@@ -95,7 +97,7 @@ impl Visitor for Holder<'_, '_, '_> {
 impl Holder<'_, '_, '_> {
     /// Adds edges to `newest` from the writes of its key that are in `held`, except those in
     /// `known`, whose edges already exist. `by` is the step that proves them.
-    fn newest(&mut self, newest: u32, held: &[u32], known: &[u32], ground: Ground, by: u32) {
+    fn newest(&mut self, newest: u32, held: &[u32], known: &[u32], ground: OrderReason, by: u32) {
         let arrows = &mut *self.arrows;
         let key = arrows.registers.step(newest).key;
         self.places.each_last(key, newest, held, known, |held| {

@@ -21,7 +21,7 @@ use crate::AnomalyKind;
 
 /// A session guarantee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Promise {
+pub enum SessionGuarantee {
     /// A read returns what its session wrote, or something newer.
     ReadYourWrites,
     /// A read returns what its session had read, or something newer.
@@ -32,27 +32,27 @@ pub enum Promise {
     WritesFollowReads,
 }
 
-impl Promise {
+impl SessionGuarantee {
     /// All four session guarantees.
-    pub const ALL: [Promise; 4] = [
-        Promise::ReadYourWrites,
-        Promise::MonotonicReads,
-        Promise::MonotonicWrites,
-        Promise::WritesFollowReads,
+    pub const ALL: [SessionGuarantee; 4] = [
+        SessionGuarantee::ReadYourWrites,
+        SessionGuarantee::MonotonicReads,
+        SessionGuarantee::MonotonicWrites,
+        SessionGuarantee::WritesFollowReads,
     ];
 
     /// Returns the guarantee's established name.
     pub fn name(self) -> &'static str {
         match self {
-            Promise::ReadYourWrites => AnomalyKind::ReadYourWrites.id(),
-            Promise::MonotonicReads => AnomalyKind::MonotonicReads.id(),
-            Promise::MonotonicWrites => AnomalyKind::MonotonicWrites.id(),
-            Promise::WritesFollowReads => AnomalyKind::WritesFollowReads.id(),
+            SessionGuarantee::ReadYourWrites => AnomalyKind::ReadYourWrites.id(),
+            SessionGuarantee::MonotonicReads => AnomalyKind::MonotonicReads.id(),
+            SessionGuarantee::MonotonicWrites => AnomalyKind::MonotonicWrites.id(),
+            SessionGuarantee::WritesFollowReads => AnomalyKind::WritesFollowReads.id(),
         }
     }
 }
 
-impl std::fmt::Display for Promise {
+impl std::fmt::Display for SessionGuarantee {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name())
     }

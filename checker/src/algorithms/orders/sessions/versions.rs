@@ -39,7 +39,7 @@ use crate::algorithms::orders::clocks::Halted;
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::sessions::arrows::{Arrows, Within};
 use crate::algorithms::orders::sessions::blame::Blame;
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::sessions::scene::Scene;
 use crate::algorithms::orders::sessions::suspects::Suspects;
 use crate::algorithms::orders::sorting::{Cycle, causal_order};
@@ -50,12 +50,12 @@ use crate::search::Budget;
 /// alone if it is broken by itself, otherwise the set that cannot hold together.
 pub(crate) fn broken(
     registers: &Registers<'_>,
-    promises: &[Promise],
+    promises: &[SessionGuarantee],
     is_real_time: bool,
     budget: &Budget,
 ) -> Result<Vec<Anomaly>, Halted> {
-    let is_transitive = |promise: &Promise| {
-        matches!(promise, Promise::MonotonicWrites | Promise::WritesFollowReads)
+    let is_transitive = |promise: &SessionGuarantee| {
+        matches!(promise, SessionGuarantee::MonotonicWrites | SessionGuarantee::WritesFollowReads)
     };
     let everywhere = |order: Result<&[u32], &Cycle>| {
         let within = Within { suspects: &Suspects::all(registers), order, budget };
@@ -79,7 +79,7 @@ pub(crate) fn broken(
 /// Returns the contradictions to `promises` among the steps of `registers`.
 fn contradictions(
     registers: &Registers<'_>,
-    promises: &[Promise],
+    promises: &[SessionGuarantee],
     is_real_time: bool,
     within: &Within<'_>,
 ) -> Result<Vec<Anomaly>, Halted> {

@@ -15,12 +15,12 @@ use std::collections::BinaryHeap;
 use hashbrown::HashMap;
 
 use crate::algorithms::orders::registers::{Registers, Source};
-use crate::algorithms::orders::sessions::promises::Promise;
+use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 
 /// One guarantee in the chain: a session did `first` before `second`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Link {
-    pub(crate) promise: Promise,
+    pub(crate) promise: SessionGuarantee,
     /// A write that the server holds, or a read of it.
     pub(crate) first: u32,
     /// A write that the server holds, or, at the end of the chain, the read.
@@ -46,7 +46,7 @@ struct Ways<'r, 'l> {
 /// do not make the read's server hold one. No links mean that the read returned the write.
 pub(crate) fn way(
     registers: &Registers<'_>,
-    promises: &[Promise],
+    promises: &[SessionGuarantee],
     read: u32,
     is_goal: impl Fn(u32) -> bool,
 ) -> Option<(u32, Vec<Link>)> {
@@ -56,7 +56,7 @@ pub(crate) fn way(
     if let Source::Of(write) = step.reads {
         ways.push(0, Place { write, link: None, next: None });
     }
-    let seeds = (has(Promise::ReadYourWrites), has(Promise::MonotonicReads));
+    let seeds = (has(SessionGuarantee::ReadYourWrites), has(SessionGuarantee::MonotonicReads));
     ways.prefix(read, 0..step.rank - 1, seeds, (0, None));
     ways.search(promises, is_goal)
 }
@@ -65,7 +65,7 @@ pub(crate) fn way(
 /// `write` need not hold one. *Requires* that `is_goal` is false for `write`.
 pub(crate) fn way_to_write(
     registers: &Registers<'_>,
-    promises: &[Promise],
+    promises: &[SessionGuarantee],
     write: u32,
     is_goal: impl Fn(u32) -> bool,
 ) -> Option<(u32, Vec<Link>)> {
@@ -78,11 +78,12 @@ impl Ways<'_, '_> {
     /// Returns the shortest chain to a write for which `is_goal` holds.
     fn search(
         mut self,
-        promises: &[Promise],
+        promises: &[SessionGuarantee],
         is_goal: impl Fn(u32) -> bool,
     ) -> Option<(u32, Vec<Link>)> {
         let has = |promise| promises.contains(&promise).then_some(promise);
-        let hops = (has(Promise::MonotonicWrites), has(Promise::WritesFollowReads));
+        let hops =
+            (has(SessionGuarantee::MonotonicWrites), has(SessionGuarantee::WritesFollowReads));
         let mut covered: HashMap<u32, u32> = HashMap::new();
         while let Some(Reverse((cost, at))) = self.queue.pop() {
             let write = self.places[at].write;
@@ -111,7 +112,7 @@ impl Ways<'_, '_> {
         &mut self,
         second: u32,
         ranks: std::ops::Range<u32>,
-        (written, seen): (Option<Promise>, Option<Promise>),
+        (written, seen): (Option<SessionGuarantee>, Option<SessionGuarantee>),
         (cost, next): (usize, Option<usize>),
     ) {
         let registers = self.registers;

@@ -22,7 +22,7 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
 use crate::verdict::reason::{Reason, Undecided};
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 /// What a negative balance means.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,13 +70,13 @@ impl Bank {
         Bank { overdrafts, ..self }
     }
 
-    fn judge(&self, ledger: &Ledger, of: &OfKey) -> Judgement {
+    fn judge(&self, ledger: &Ledger, of: &OfKey) -> KeyResult {
         let books = match Books::of(ledger, of) {
             Ok(books) if books.reads.is_empty() => {
-                return Judgement::Open(Reason::NothingSucceeded.because("no read was answered"));
+                return KeyResult::Open(Reason::NothingSucceeded.because("no read was answered"));
             }
             Ok(books) => books,
-            Err(why) => return Judgement::Open(Reason::UnsupportedOperation.because(why)),
+            Err(why) => return KeyResult::Open(Reason::UnsupportedOperation.because(why)),
         };
         let reads = &books.reads;
         let overdrawn = reads.iter().find(|read| read.lowest.is_overdrawn());
@@ -97,12 +97,12 @@ impl Bank {
         }
         anomalies.extend(negative);
         match overdrawn {
-            _ if !anomalies.is_empty() => Judgement::Broken(anomalies),
-            Some(read) if self.overdrafts == Overdrafts::Unknown => Judgement::Open(Reason::AmbiguousModel.because(format!(
+            _ if !anomalies.is_empty() => KeyResult::Broken(anomalies),
+            Some(read) if self.overdrafts == Overdrafts::Unknown => KeyResult::Open(Reason::AmbiguousModel.because(format!(
                 "the total is constant, but a balance is {}: pass -p bank if that is forbidden, else -p constant-sum",
                 read.lowest
             ))),
-            _ => self.doubt(reads).map_or(Judgement::Kept, Judgement::Open),
+            _ => self.doubt(reads).map_or(KeyResult::Kept, KeyResult::Open),
         }
     }
 

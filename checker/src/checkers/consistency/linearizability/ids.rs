@@ -11,7 +11,7 @@ use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Entry};
 use crate::model::no_such;
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::Judgement;
+use crate::verdict::tally::KeyResult;
 
 impl Key<'_> {
     /// Checks a generator of ids: none may be returned twice. Every order is valid.
@@ -34,7 +34,7 @@ impl Key<'_> {
             }
         }
         let order = self.wants_order.then_some(order);
-        Ruling { judgement: Judgement::Kept, by: By::Sight, order }
+        Ruling { judgement: KeyResult::Kept, by: By::Sight, order }
     }
 
     fn strange(&self, entry: &Entry) -> String {

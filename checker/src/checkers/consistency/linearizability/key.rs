@@ -13,7 +13,7 @@ use crate::ledger::Ledger;
 use crate::model::{Counter, FailedCas, Queue, Register, UnorderedQueue};
 use crate::search::{Budget, Found, observed, order, recorded, search};
 use crate::verdict::reason::{Reason, Undecided};
-use crate::verdict::tally::Judgement;
+use crate::verdict::tally::KeyResult;
 use crate::zones::{self, Zoned};
 
 /// The operations of one key, and the budget for checking them.
@@ -27,7 +27,7 @@ pub(super) struct Key<'l> {
 
 /// The result for one key.
 pub(crate) struct Ruling {
-    pub(crate) judgement: Judgement,
+    pub(crate) judgement: KeyResult,
     pub(super) by: By,
     /// Numbers of the entries in a valid order, if one was requested and exists.
     pub(crate) order: Option<Vec<u32>>,
@@ -36,7 +36,7 @@ pub(crate) struct Ruling {
 impl Ruling {
     /// Returns the result for a key that cannot be checked, with the reason.
     pub(super) fn open(why: Undecided) -> Ruling {
-        Ruling { judgement: Judgement::Open(why), by: By::Sight, order: None }
+        Ruling { judgement: KeyResult::Open(why), by: By::Sight, order: None }
     }
 
     /// Returns the result for a queue of unspecified order that only violates FIFO order.
@@ -49,7 +49,7 @@ impl Ruling {
     }
 
     pub(super) fn broken(anomaly: Anomaly, by: By) -> Ruling {
-        Ruling { judgement: Judgement::Broken(vec![anomaly]), by, order: None }
+        Ruling { judgement: KeyResult::Broken(vec![anomaly]), by, order: None }
     }
 }
 
@@ -66,7 +66,7 @@ impl Key<'_> {
             }
             Ok(Zoned::Linearizable(zones)) => {
                 let order = self.wants_order.then(|| zones.order());
-                Ruling { judgement: Judgement::Kept, by: By::Zones, order }
+                Ruling { judgement: KeyResult::Kept, by: By::Zones, order }
             }
         }
     }
@@ -83,10 +83,10 @@ impl Key<'_> {
         match counter::linearize(self.ledger, &entries, self.budget) {
             Err(why) => Ruling::open(why),
             Ok(None) if self.wants_order => self.judge(&model),
-            Ok(None) => Ruling { judgement: Judgement::Kept, by: By::Sight, order: None },
+            Ok(None) => Ruling { judgement: KeyResult::Kept, by: By::Sight, order: None },
             // A violation among the reads alone has a minimal counterexample, and a certificate.
             Ok(Some(anomaly)) => match self.judge(&model) {
-                ruling @ Ruling { judgement: Judgement::Broken(_), .. } => ruling,
+                ruling @ Ruling { judgement: KeyResult::Broken(_), .. } => ruling,
                 _ if self.wants_order => Ruling::open(
                     Reason::UnsupportedOperation
                         .because("certificates do not cover the totals of adds"),
@@ -113,7 +113,7 @@ impl Key<'_> {
             return Some(on_violation(&queue, queue.explain(self.ledger, violation)));
         }
         let order = self.wants_order.then(|| queue.order());
-        Some(Ruling { judgement: Judgement::Kept, by: By::Sight, order })
+        Some(Ruling { judgement: KeyResult::Kept, by: By::Sight, order })
     }
 
     /// Checks a queue whose order is unspecified. A violation for an unordered queue is also one
@@ -128,15 +128,15 @@ impl Key<'_> {
 
     fn search_both_queue_models(&self) -> Ruling {
         let unordered = self.judge_as(UnorderedQueue::of(self.ledger, self.entries));
-        if let Judgement::Broken(_) = unordered.judgement {
+        if let KeyResult::Broken(_) = unordered.judgement {
             return unordered;
         }
         let ordered = self.judge_as(Queue::of(self.ledger, self.entries));
         match (&ordered.judgement, unordered.judgement) {
-            (Judgement::Broken(anomalies), Judgement::Kept) => {
+            (KeyResult::Broken(anomalies), KeyResult::Kept) => {
                 Ruling::needs_queue_model(&anomalies[0])
             }
-            (Judgement::Broken(_), open) => Ruling { judgement: open, ..ordered },
+            (KeyResult::Broken(_), open) => Ruling { judgement: open, ..ordered },
             _ => ordered,
         }
     }
@@ -145,7 +145,7 @@ impl Key<'_> {
     pub(super) fn judge_drained_queue(&self) -> Ruling {
         let model = UnorderedQueue::of(self.ledger, self.entries);
         let ruling = self.judge_as(model);
-        let Judgement::Broken(anomalies) = &ruling.judgement else { return ruling };
+        let KeyResult::Broken(anomalies) = &ruling.judgement else { return ruling };
         if anomalies.iter().any(|anomaly| anomaly.name != DOUBLE_DEQUEUE) {
             return ruling;
         }
@@ -181,7 +181,7 @@ impl Key<'_> {
             return Ruling::broken(fault, By::Sight);
         }
         if !self.wants_order && model.is_decided_without_search(&intervals) {
-            return Ruling { judgement: Judgement::Kept, by: By::Sight, order: None };
+            return Ruling { judgement: KeyResult::Kept, by: By::Sight, order: None };
         }
         let calls = observed(model, intervals.clone());
         let (found, effort) = search(model, &calls, self.budget);
@@ -189,9 +189,9 @@ impl Key<'_> {
         match found {
             Found::Order if self.wants_order => {
                 let order = order(model, &calls, self.budget);
-                Ruling { judgement: Judgement::Kept, by, order }
+                Ruling { judgement: KeyResult::Kept, by, order }
             }
-            Found::Order => Ruling { judgement: Judgement::Kept, by, order: None },
+            Found::Order => Ruling { judgement: KeyResult::Kept, by, order: None },
             Found::Spent(spent, line) => {
                 let advice = M::WEAKER_PROPERTIES
                     .map(|names| format!("; -p {names} is a weaker check that needs no search"))

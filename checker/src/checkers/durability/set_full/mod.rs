@@ -35,7 +35,7 @@ use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Status};
 use crate::verdict::reason::Reason;
-use crate::verdict::tally::{Judgement, Tally};
+use crate::verdict::tally::{KeyResult, Tally};
 
 const LOST: &str = AnomalyKind::LostElement.id();
 
@@ -115,14 +115,14 @@ impl SetFull {
         keys
     }
 
-    fn judge<'h>(&self, key: &Key<'h>, elements: &Elements<'_, 'h>, sum: &mut Sum) -> Judgement {
+    fn judge<'h>(&self, key: &Key<'h>, elements: &Elements<'_, 'h>, sum: &mut Sum) -> KeyResult {
         if Usage::of(key) != Usage::Set {
-            return Judgement::Open(
+            return KeyResult::Open(
                 Reason::UnsupportedOperation.because("it is not used as a set"),
             );
         }
         if let Some(why) = Usage::Set.unknown(key) {
-            return Judgement::Open(why);
+            return KeyResult::Open(why);
         }
         let mut worst = Worst::default();
         elements.iter().for_each(|element| worst.see(&element));
@@ -140,14 +140,14 @@ impl SetFull {
         let mut anomalies = worst.anomalies(key, self.is_linearizable);
         anomalies.extend(loss);
         match (anomalies.is_empty(), worst.is_stable) {
-            (false, _) => Judgement::Broken(anomalies),
+            (false, _) => KeyResult::Broken(anomalies),
             (true, _) if is_undecided => Decision::not_due(),
-            (true, true) => Judgement::Kept,
+            (true, true) => KeyResult::Kept,
             (true, false) if elements.were_read() => {
-                Judgement::Open(Reason::NoFinalRead.because("no read showed a stable element"))
+                KeyResult::Open(Reason::NoFinalRead.because("no read showed a stable element"))
             }
             (true, false) => {
-                Judgement::Open(Reason::NothingSucceeded.because("no read was answered"))
+                KeyResult::Open(Reason::NothingSucceeded.because("no read was answered"))
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use workloads::Speaks;
+use workloads::Protocol;
 
 use super::RoundContext;
 use crate::cluster::probe::Probe;
@@ -59,7 +59,7 @@ async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), Str
     for (name, probe) in nodes {
         let knows_shards = match probe.node.group().ready_made {
             Some(target) => target.has_standing,
-            None => !matches!(probe.target.protocol(), None | Some(Speaks::Command(_))),
+            None => !matches!(probe.target.protocol(), None | Some(Protocol::Command(_))),
         };
         if !knows_shards || !probe.target.supports(Capability::Leader) {
             continue;

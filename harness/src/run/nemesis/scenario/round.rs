@@ -22,7 +22,7 @@ use crate::plan::scenario::{self, FaultStep, ScenarioAct, ScenarioStep, Trigger}
 use crate::plan::schedule::PlannedFault;
 use crate::plan::seed::Seed;
 use crate::plan::shuffled;
-use crate::plan::suite::{Mistake, Suite};
+use crate::plan::suite::{Suite, ValidationError};
 use crate::run::nemesis::Nemesis;
 
 pub(super) enum RoundState {
@@ -36,8 +36,8 @@ pub(super) enum RoundState {
 #[error("{0}")]
 pub(super) struct ImpossibleStep(pub(super) String);
 
-impl From<Mistake> for ImpossibleStep {
-    fn from(mistake: Mistake) -> ImpossibleStep {
+impl From<ValidationError> for ImpossibleStep {
+    fn from(mistake: ValidationError) -> ImpossibleStep {
         ImpossibleStep(mistake.message)
     }
 }
@@ -298,7 +298,7 @@ impl Round {
         bindings: &Bindings,
         steps_before: usize,
         suite: &Suite,
-    ) -> Result<Vec<Act>, Mistake> {
+    ) -> Result<Vec<Act>, ValidationError> {
         let position = self.rng.get_word_pos();
         for _ in 0..steps_before {
             let _sleep_share: f64 = self.rng.random();
@@ -306,7 +306,7 @@ impl Round {
         let acts = source.draw(bindings, suite, &mut self.rng);
         self.rng.set_word_pos(position);
         let acts: Vec<_> = acts?.into_iter().map(|it| it.act).collect();
-        if acts.is_empty() { Err(Mistake::at(&[], "no node was free")) } else { Ok(acts) }
+        if acts.is_empty() { Err(ValidationError::at(&[], "no node was free")) } else { Ok(acts) }
     }
 
     fn draw(

@@ -200,7 +200,7 @@ impl Suspicion {
 
 #[cfg(test)]
 mod tests {
-    use workloads::Standing;
+    use workloads::Leadership;
 
     use super::*;
 
@@ -222,7 +222,7 @@ mod tests {
             (60_500, 2, 240, 3260),
             (61_000, 2, 540, 0),
         ] {
-            let standings = nodes().into_iter().take(answers).map(|it| (it, Standing::default()));
+            let standings = nodes().into_iter().take(answers).map(|it| (it, Leadership::default()));
             let lost = Duration::from_millis(lost_ms);
             suspicion.observe(&standings.collect(), start + Duration::from_millis(now_ms), lost);
             assert_eq!(suspicion.confirmed_for.as_millis(), confirmed_ms, "at {now_ms} ms");
@@ -237,7 +237,7 @@ mod tests {
         let start = suspicion.since;
         for (index, answer) in (0..).zip(answers) {
             let leaders = answer.chars().map(String::from).collect_vec();
-            let standing = |it| Standing { leads: leaders.contains(it), ..Standing::default() };
+            let standing = |it| Leadership { leads: leaders.contains(it), ..Leadership::default() };
             let standings = majority.iter().map(|it| (it.clone(), standing(it))).collect();
             suspicion.observe(&standings, start + QUERY_PAUSE * index, Duration::ZERO);
             if !suspicion.continues_with(&majority, &leaders) {
@@ -285,8 +285,11 @@ mod tests {
     #[test]
     fn leaders_of_different_shards_are_no_rivals() {
         for (shards, are_separate) in [(["a", "b"], true), (["a", "a"], false)] {
-            let leaders =
-                shards.map(|it| Standing { leads: true, group: it.into(), ..Standing::default() });
+            let leaders = shards.map(|it| Leadership {
+                leads: true,
+                group: it.into(),
+                ..Leadership::default()
+            });
             let standings = nodes().into_iter().zip(leaders).collect();
             let mut suspicion = Suspicion::new(nodes(), true);
             suspicion.observe(&standings, Instant::now(), Duration::ZERO);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use itertools::Itertools as _;
 use serde_json::{Value, json};
-use workloads::Promise::{Convergence, LostWrites};
+use workloads::KeyProperty::{Convergence, LostWrites};
 
 use self::usage::add_workloads;
 use super::faults::{self, Offer};

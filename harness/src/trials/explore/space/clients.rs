@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use checker::{Budget, Function, Promise};
+use checker::{Budget, Function, Property};
 use serde_json::json;
 use workloads::{Datatype, Variation};
 
@@ -25,7 +25,7 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
         let checkers = workload.checkers(1, &Budget::default());
-        let is_deadline = |name: &str| name.parse().is_ok_and(Promise::is_deadline);
+        let is_deadline = |name: &str| name.parse().is_ok_and(Property::is_deadline);
         let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
         let has_only_deadlines =
             checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));

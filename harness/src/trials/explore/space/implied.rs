@@ -13,7 +13,7 @@ use super::faults::{self, Offer};
 use super::{Choices, Space, clients, parsed};
 use crate::plan::aliases;
 use crate::plan::fault::{
-    AnyFault, AtOnce, CrashKind, FaultOptions, FaultSpec, ProcessSpec, Trouble,
+    AnyFault, AtOnce, CrashKind, DiskError, FaultOptions, FaultSpec, ProcessSpec,
 };
 use crate::plan::scenario::{LIBRARY, ScenarioStep};
 use crate::plan::suite::Suite;
@@ -91,7 +91,7 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     let is_power_loss = match fault {
         FaultSpec::CrashPoint(it) => it.by == Some(CrashKind::PowerLoss),
-        FaultSpec::Disk(it) => it.power_loss && matches!(it.trouble, Trouble::SlowSyncs(_)),
+        FaultSpec::Disk(it) => it.power_loss && matches!(it.trouble, DiskError::SlowSyncs(_)),
         _ => false,
     };
     if is_power_loss {

@@ -14,7 +14,7 @@ use rand::rngs::ChaCha8Rng;
 use sandbox::disk::{Hits, Lost, Orders, Remains, damage, lose_power};
 use store::client::resp::Reply;
 use tokio::runtime::{Builder, Runtime};
-use workloads::Trouble;
+use workloads::RequestError;
 use workloads::connection::Connection;
 
 use crate::workspace::Workspace;
@@ -114,7 +114,7 @@ impl Node {
         lose_power(&self.data(), Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap()
     }
 
-    fn ask(&mut self, request: &[&str]) -> Result<Reply, Trouble> {
+    fn ask(&mut self, request: &[&str]) -> Result<Reply, RequestError> {
         let client = self.client.as_mut().expect("it serves");
         self.runtime.block_on(client.request(request))
     }
@@ -182,7 +182,7 @@ fn a_full_or_failing_disk_is_seen_by_clients_and_counted() {
         node.write(0..10);
         orders.give(&node.faults()).unwrap();
         let refused = node.ask(&["SET", "key0", "refused"]);
-        assert!(matches!(refused, Err(Trouble::Refused(_))), "{orders:?}: {refused:?}");
+        assert!(matches!(refused, Err(RequestError::Refused(_))), "{orders:?}: {refused:?}");
         let Hits { failed_writes, failed_syncs, full, .. } = Hits::read(&node.faults()).unwrap();
         let hits = [full, failed_writes, failed_syncs];
         assert!(hits[at] > 0 && hits[at + 1..].iter().all(|&hits| hits == 0), "{hits:?}");

@@ -23,7 +23,7 @@ use crate::cluster::leadership::LeaderQuery;
 use crate::plan::fault::selector::{Bindings, require_leader};
 use crate::plan::scenario::live::Recording;
 use crate::plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
-use crate::plan::suite::{Mistake, Step};
+use crate::plan::suite::{Step, ValidationError};
 use crate::plan::targets::Capability;
 use crate::plan::through_yaml::parse_entry;
 use crate::run::nemesis::Nemesis;
@@ -257,7 +257,7 @@ impl LiveScenario {
 
 /// Separates the errors of one call from those that end the run.
 fn call_error(error: anyhow::Error) -> Result<CallError> {
-    if let Some(Mistake { message, help, path }) = error.downcast_ref() {
+    if let Some(ValidationError { message, help, path }) = error.downcast_ref() {
         let key = path.iter().rev().find_map(|step| match step {
             Step::Key(key) if key != "start" => Some(format!("{key}: ")),
             _ => None,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use workloads::Promise::{
+use workloads::KeyProperty::{
     self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
 };
 
@@ -27,9 +27,9 @@ struct Usage {
     policies: &'static [&'static str],
     deletes: bool,
     /// What it promises with any quorums.
-    always: &'static [Promise],
+    always: &'static [KeyProperty],
     /// What it promises besides, if quorums overlap.
-    with_overlap: &'static [Promise],
+    with_overlap: &'static [KeyProperty],
 }
 
 const REGISTER: Usage = Usage {

@@ -27,7 +27,7 @@ const DEFINITE: [&str; 6] =
 
 /// The error of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum RequestError {
     /// The connection did not accept a single byte of the request.
     Unsent(std::io::ErrorKind),
     /// At least a part of the request was sent, and no reply came in time.
@@ -40,35 +40,35 @@ pub enum Trouble {
     Refused(String),
 }
 
-impl Trouble {
+impl RequestError {
     /// Whether the connection can carry another request. It can only after an error reply, because
     /// in all other cases a late reply may follow.
     pub fn can_continue(&self) -> bool {
-        matches!(self, Trouble::Refused(_))
+        matches!(self, RequestError::Refused(_))
     }
 
     /// Whether this is an error reply whose first word is one of `words`.
     pub(crate) fn begins_with(&self, words: &[&str]) -> bool {
-        let Trouble::Refused(text) = self else { return false };
+        let RequestError::Refused(text) = self else { return false };
         words.contains(&text.split(' ').next().unwrap_or_default())
     }
 }
 
-impl std::fmt::Display for Trouble {
+impl std::fmt::Display for RequestError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Trouble::Unsent(kind) => write!(f, "not sent: {kind}"),
-            Trouble::Timeout => f.write_str("no reply in time"),
-            Trouble::Lost(kind) => write!(f, "connection lost: {kind}"),
-            Trouble::Garbled(reply) => write!(f, "unexpected reply: {reply}"),
-            Trouble::Refused(text) => f.write_str(text),
+            RequestError::Unsent(kind) => write!(f, "not sent: {kind}"),
+            RequestError::Timeout => f.write_str("no reply in time"),
+            RequestError::Lost(kind) => write!(f, "connection lost: {kind}"),
+            RequestError::Garbled(reply) => write!(f, "unexpected reply: {reply}"),
+            RequestError::Refused(text) => f.write_str(text),
         }
     }
 }
 
 /// Returns the outcome of an operation `f` that ended with `trouble`: never `Ok`, and `Fail` only
 /// if the operation certainly had no effect.
-pub fn classify(f: &Function, trouble: &Trouble) -> Completion {
+pub fn classify(f: &Function, trouble: &RequestError) -> Completion {
     unanswered(f, trouble.to_string(), is_definite(trouble))
 }
 
@@ -83,11 +83,11 @@ pub(crate) fn is_read(f: &Function) -> bool {
     matches!(f, Function::Read | Function::ReadReplica)
 }
 
-fn is_definite(trouble: &Trouble) -> bool {
+fn is_definite(trouble: &RequestError) -> bool {
     match trouble {
-        Trouble::Unsent(_) => true,
-        Trouble::Timeout | Trouble::Lost(_) | Trouble::Garbled(_) => false,
-        Trouble::Refused(_) => trouble.begins_with(&DEFINITE),
+        RequestError::Unsent(_) => true,
+        RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
+        RequestError::Refused(_) => trouble.begins_with(&DEFINITE),
     }
 }
 
@@ -97,15 +97,15 @@ mod tests {
 
     use super::*;
 
-    fn refused(text: &str) -> Trouble {
-        Trouble::Refused(text.into())
+    fn refused(text: &str) -> RequestError {
+        RequestError::Refused(text.into())
     }
 
     #[test]
     fn writes_fail_only_when_definite() {
         let table = [
-            (Trouble::Unsent(ErrorKind::ConnectionRefused), true),
-            (Trouble::Unsent(ErrorKind::BrokenPipe), true),
+            (RequestError::Unsent(ErrorKind::ConnectionRefused), true),
+            (RequestError::Unsent(ErrorKind::BrokenPipe), true),
             (refused("UNAVAILABLE 1 of 2 acknowledged"), true),
             (refused("ERR unknown command"), true),
             (refused("TOOBIG 11000 bytes"), true),
@@ -118,10 +118,10 @@ mod tests {
             (refused("err is another word"), false),
             (refused(" ERR is not first"), false),
             (refused(""), false),
-            (Trouble::Timeout, false),
-            (Trouble::Lost(ErrorKind::UnexpectedEof), false),
-            (Trouble::Lost(ErrorKind::ConnectionReset), false),
-            (Trouble::Garbled("Integer(1)".into()), false),
+            (RequestError::Timeout, false),
+            (RequestError::Lost(ErrorKind::UnexpectedEof), false),
+            (RequestError::Lost(ErrorKind::ConnectionReset), false),
+            (RequestError::Garbled("Integer(1)".into()), false),
         ];
         for f in [Function::Write, Function::Delete, Function::Add, Function::Other("cas".into())] {
             for (trouble, definite) in &table {
@@ -135,10 +135,10 @@ mod tests {
     fn reads_fail_whatever_happens() {
         for f in [Function::Read, Function::ReadReplica] {
             for trouble in [
-                Trouble::Unsent(ErrorKind::ConnectionRefused),
-                Trouble::Timeout,
-                Trouble::Lost(ErrorKind::ConnectionReset),
-                Trouble::Garbled("Nil".into()),
+                RequestError::Unsent(ErrorKind::ConnectionRefused),
+                RequestError::Timeout,
+                RequestError::Lost(ErrorKind::ConnectionReset),
+                RequestError::Garbled("Nil".into()),
                 refused("UNCERTAIN"),
             ] {
                 let completion = classify(&f, &trouble);
@@ -150,9 +150,9 @@ mod tests {
     #[test]
     fn only_an_error_reply_leaves_the_connection_in_step() {
         assert!(refused("UNCERTAIN").can_continue());
-        assert!(!Trouble::Timeout.can_continue());
-        assert!(!Trouble::Lost(ErrorKind::UnexpectedEof).can_continue());
-        assert!(!Trouble::Garbled(String::new()).can_continue());
-        assert!(!Trouble::Unsent(ErrorKind::BrokenPipe).can_continue());
+        assert!(!RequestError::Timeout.can_continue());
+        assert!(!RequestError::Lost(ErrorKind::UnexpectedEof).can_continue());
+        assert!(!RequestError::Garbled(String::new()).can_continue());
+        assert!(!RequestError::Unsent(ErrorKind::BrokenPipe).can_continue());
     }
 }

@@ -17,7 +17,7 @@ use crate::plan::suite::Host;
 
 /// How nodes are isolated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Tier {
+pub enum NetworkMode {
     /// Namespaces where they work, otherwise relays
     #[default]
     Auto,
@@ -29,14 +29,14 @@ pub enum Tier {
 
 /// The tier on which a run takes place.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ground {
+pub struct EnteredNetwork {
     /// Name of the tier in reports.
     pub tier: String,
     /// Why relays are used instead of namespaces, unless the user asked for relays.
     pub wanting: Option<String>,
 }
 
-impl Ground {
+impl EnteredNetwork {
     /// Waits until no other run of this machine uses `hosts`, and calls `waiting` for each that is in
     /// use. The harness stays outside any namespace, because it needs the machine's network.
     ///
@@ -44,44 +44,44 @@ impl Ground {
     pub(crate) fn on_hosts(
         hosts: &BTreeMap<String, Host>,
         waiting: impl Fn(&Host),
-    ) -> Result<Ground> {
+    ) -> Result<EnteredNetwork> {
         hosts::turn::take(hosts, waiting)?;
         isolation::stay_outside()?;
-        Ok(Ground { tier: "hosts".to_owned(), wanting: None })
+        Ok(EnteredNetwork { tier: "hosts".to_owned(), wanting: None })
     }
 }
 
-impl Tier {
+impl NetworkMode {
     /// Enters the tier. Returns in the process that becomes the harness.
     ///
     /// *Requires*: a single-threaded process. After an error the process must exit, see
     /// [`isolation::enter`].
-    pub fn enter(self) -> Result<Ground> {
+    pub fn enter(self) -> Result<EnteredNetwork> {
         let wanting = match self {
-            Tier::Auto => doctor::obstacle()?,
-            Tier::Namespaces => None,
-            Tier::Relays => return on_relays(None),
+            NetworkMode::Auto => doctor::obstacle()?,
+            NetworkMode::Namespaces => None,
+            NetworkMode::Relays => return on_relays(None),
         };
         if wanting.is_some() {
             return on_relays(wanting);
         }
         let inside = isolation::enter()
             .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
-        Ok(Ground { tier: inside.tier, wanting })
+        Ok(EnteredNetwork { tier: inside.tier, wanting })
     }
 
     /// Returns the option for the command line that repeats a run, or an empty string if none is
     /// needed.
     pub(crate) fn words(self) -> &'static str {
         match self {
-            Tier::Auto => "",
-            Tier::Namespaces => " --network-mode namespaces",
-            Tier::Relays => " --network-mode relays",
+            NetworkMode::Auto => "",
+            NetworkMode::Namespaces => " --network-mode namespaces",
+            NetworkMode::Relays => " --network-mode relays",
         }
     }
 }
 
-fn on_relays(wanting: Option<String>) -> Result<Ground> {
+fn on_relays(wanting: Option<String>) -> Result<EnteredNetwork> {
     isolation::stay_outside()?;
-    Ok(Ground { tier: ON_RELAYS.to_owned(), wanting })
+    Ok(EnteredNetwork { tier: ON_RELAYS.to_owned(), wanting })
 }

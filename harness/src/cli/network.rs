@@ -12,7 +12,7 @@ use sandbox::image::Image;
 
 use super::{Failure, print_error};
 use crate::cluster::network::ports;
-use crate::cluster::tier::{Ground, Tier};
+use crate::cluster::network_mode::{EnteredNetwork, NetworkMode};
 use crate::plan::Plan;
 use crate::plan::references::require_secrets;
 use crate::plan::suite::Suite;
@@ -23,7 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const LINES_PER_POLL_MAX: usize = 100_000;
 
 /// Refuses missing secrets, a tier or captures for nodes that run on hosts, and a planted bug that this build lacks.
-pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
+pub(super) fn check(suite: &Suite, tier: NetworkMode) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
     super::bugs::check_available(suite.bug.is_some())?;
     if suite.pcap && !suite.cluster.hosts.is_empty() {
@@ -31,7 +31,7 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
             anyhow!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);
         return Err(Failure::usage(why));
     }
-    if tier == Tier::Auto || suite.cluster.hosts.is_empty() {
+    if tier == NetworkMode::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }
     let suite = &suite.suite;
@@ -43,22 +43,22 @@ pub(super) fn check(suite: &Suite, tier: Tier) -> Result<(), Failure> {
 /// Enters `tier`, or takes the hosts of `plan`. Returns the name of the tier for reports.
 ///
 /// *Requires*: a single-threaded process.
-pub(super) fn enter(plan: &Plan, tier: Tier) -> Result<String, Failure> {
+pub(super) fn enter(plan: &Plan, tier: NetworkMode) -> Result<String, Failure> {
     prepare(plan)?;
     enter_prepared(plan, tier)
 }
 
 /// Does the part of [`enter`] that follows [`prepare`].
-pub(super) fn enter_prepared(plan: &Plan, tier: Tier) -> Result<String, Failure> {
+pub(super) fn enter_prepared(plan: &Plan, tier: NetworkMode) -> Result<String, Failure> {
     let hosts = &plan.suite.cluster.hosts;
-    let ground = if hosts.is_empty() {
+    let entered = if hosts.is_empty() {
         tier.enter()
     } else {
-        Ground::on_hosts(hosts, |host| {
+        EnteredNetwork::on_hosts(hosts, |host| {
             print_error(&format!("waiting for another run on {}", host.via));
         })
     };
-    let Ground { tier, wanting } = ground.map_err(Failure::harness)?;
+    let EnteredNetwork { tier, wanting } = entered.map_err(Failure::harness)?;
     if let Some(why) = wanting {
         print_error(&format!("network {tier}, not namespaces: {why}; see `schism doctor`"));
     }

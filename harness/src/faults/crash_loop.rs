@@ -10,16 +10,16 @@ use super::prelude::*;
 
 /// The shortest mean duration. The second kill comes after 50 ms, and a fault may last only half of
 /// its mean.
-const STORM_MIN: Duration = Duration::from_millis(200);
+const LASTING_MIN: Duration = Duration::from_millis(200);
 
-pub(super) struct Storm {
+pub(super) struct CrashLoop {
     node: Vec<String>,
     kills: u64,
     /// Polls since the last kill, which come about every 50 ms.
     polls: u64,
 }
 
-impl Fault for Storm {
+impl Fault for CrashLoop {
     type Options = ProcessSpec;
     type Act = String;
 
@@ -33,25 +33,25 @@ impl Fault for Storm {
     const TAGS: &[Tag] = &[Tag::HoldsNodes];
     const OFFERS: &[Offer] = &[("kills while starting", 1, "every: 1s, lasting: 600ms")];
 
-    fn validate(spec: &ProcessSpec, _: &Suite, at: &[Step]) -> Result<(), Mistake> {
-        if spec.lasting < STORM_MIN {
+    fn validate(spec: &ProcessSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+        if spec.lasting < LASTING_MIN {
             let at = [at, &["lasting".into()]].concat();
-            let message = format!("is too short to kill twice: at least {STORM_MIN:?}");
-            return Err(Mistake::at(&at, message));
+            let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
+            return Err(ValidationError::at(&at, message));
         }
         Ok(())
     }
 
     fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::Storm)
+        spec.draw_each(scene, rng, Act::CrashLoop)
     }
 
     fn action(node: String) -> impl Executable {
-        Storm { node: vec![node], kills: 0, polls: 0 }
+        CrashLoop { node: vec![node], kills: 0, polls: 0 }
     }
 }
 
-impl Storm {
+impl CrashLoop {
     /// Kills the node, and starts it without waiting. Does nothing if another fault has ended the
     /// node.
     async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
@@ -68,7 +68,7 @@ impl Storm {
 }
 
 #[async_trait]
-impl FaultAction for Storm {
+impl FaultAction for CrashLoop {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.kill_and_start(cx).await
     }

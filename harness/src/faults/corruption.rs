@@ -15,7 +15,7 @@ use super::prelude::*;
 
 fault_options! {
     /// Parameters of damaged disks.
-    pub struct DamageSpec {
+    pub struct CorruptionSpec {
         /// A prefix of file names (for the bundled store: MANIFEST, log or table), or a pattern as in
         /// `file-corruption`; default: any.
         #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -31,7 +31,7 @@ fault_options! {
 /// A node with a damaged disk.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Rot {
+pub struct CorruptionAct {
     /// Name of the node.
     pub node: String,
     /// Damages only files whose names begin with this. Empty: any.
@@ -48,19 +48,19 @@ fn is_usual(decay: &Decay) -> bool {
     *decay == Decay::default()
 }
 
-affects!(Rot.node);
+affects!(CorruptionAct.node);
 
 /// A disk that is damaged, and later replaced.
-pub(super) struct Damage {
-    rot: Rot,
+pub(super) struct Corruption {
+    rot: CorruptionAct,
     owns_kill: bool,
     /// Whether there was anything to damage.
     is_damaged: bool,
 }
 
-impl Fault for Damage {
-    type Options = DamageSpec;
-    type Act = Rot;
+impl Fault for Corruption {
+    type Options = CorruptionSpec;
+    type Act = CorruptionAct;
 
     const MANUAL: Manual = Manual {
         kind: "damage",
@@ -75,36 +75,38 @@ impl Fault for Damage {
     const OFFERS: &[Offer] = &[("damaged table", 4, "files: table, every: 600ms, lasting: 600ms")];
 
     /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
-    fn validate(_: &DamageSpec, suite: &Suite, at: &[Step]) -> Result<(), Mistake> {
+    fn validate(_: &CorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &DamageSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &CorruptionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let victims = spec.process().victims(scene, rng).into_iter();
-        let rot = |node| Act::Damage(Rot { node, files: spec.files.clone(), decay: spec.decay });
+        let rot = |node| {
+            Act::Corruption(CorruptionAct { node, files: spec.files.clone(), decay: spec.decay })
+        };
         victims.map(|node| scene.whole(rot(node))).collect()
     }
 
-    fn action(rot: Rot) -> impl Executable {
-        Damage { rot, owns_kill: false, is_damaged: false }
+    fn action(rot: CorruptionAct) -> impl Executable {
+        Corruption { rot, owns_kill: false, is_damaged: false }
     }
 }
 
-impl Damage {
+impl Corruption {
     fn node(&self) -> &[String] {
         std::slice::from_ref(&self.rot.node)
     }
 }
 
 #[async_trait]
-impl FaultAction for Damage {
+impl FaultAction for Corruption {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exit = cx.cluster.kill(self.node()).await?.into_values().next().flatten();
         self.owns_kill = exit.is_some();
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
         if self.owns_kill {
-            let Rot { node, files, decay } = &self.rot;
+            let CorruptionAct { node, files, decay } = &self.rot;
             let pattern =
                 if files.contains(['*', '?']) { files.clone() } else { format!("{files}*") };
             let damage =

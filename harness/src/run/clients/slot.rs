@@ -33,7 +33,7 @@ const AWAY_FACTOR: u32 = 4;
 pub type Node = (String, SocketAddr);
 
 /// The connection of a worker to one of its nodes.
-pub struct Seat {
+pub struct ClientSlot {
     nodes: Vec<Node>,
     home: usize,
     at: usize,
@@ -55,7 +55,7 @@ pub struct Seat {
     is_for_abandoning: bool,
 }
 
-impl Seat {
+impl ClientSlot {
     /// Creates a seat whose home is the node at index `home` modulo the number of nodes.
     ///
     /// *Panics* if `nodes` is empty.
@@ -64,11 +64,11 @@ impl Seat {
         home: usize,
         connector: Arc<dyn Connector>,
         timeout: Duration,
-    ) -> Seat {
+    ) -> ClientSlot {
         assert!(!nodes.is_empty(), "a worker needs at least one node");
         let home = home % nodes.len();
         let (return_at, pause, client, broken) = (None, Duration::ZERO, None, None);
-        Seat {
+        ClientSlot {
             nodes,
             home,
             at: home,
@@ -119,7 +119,7 @@ impl Seat {
         self.client.is_some().then(|| self.connected())
     }
 
-    /// Returns the connection that [`Seat::client`] returned last, and the name of its node.
+    /// Returns the connection that [`ClientSlot::client`] returned last, and the name of its node.
     ///
     /// *Panics* if there is none.
     pub(crate) fn connected(&mut self) -> (&str, &mut dyn Client) {
@@ -127,7 +127,7 @@ impl Seat {
         (&self.nodes[self.at].0, client)
     }
 
-    /// Carries out `invocation` on the connection that [`Seat::client`] returned last, or abandons it.
+    /// Carries out `invocation` on the connection that [`ClientSlot::client`] returned last, or abandons it.
     pub(crate) async fn invoke(&mut self, invocation: &Invocation) -> std::io::Result<Completion> {
         let client = self.client.as_deref_mut().expect("a client was returned before");
         let completion = match &mut self.abandoner {
@@ -229,7 +229,7 @@ mod tests {
         fake.set_dead(&[1]);
         fake.connect_time.set(connect_time).unwrap();
         let mut seat =
-            Seat::new(vec![node(1), node(2)], 0, Arc::new(ToFake(fake.clone())), AWAY_MIN);
+            ClientSlot::new(vec![node(1), node(2)], 0, Arc::new(ToFake(fake.clone())), AWAY_MIN);
         let (_running, mut stop) = watch::channel(false);
         for connects in [2, 2, 2, 2, 4] {
             seat.client(&mut stop).await.unwrap();
