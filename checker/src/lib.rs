@@ -52,9 +52,9 @@
 
 mod algorithms;
 mod anomaly_kind;
-#[doc(hidden)]
-pub mod display_name;
 mod histories;
+#[doc(hidden)]
+pub mod migration;
 #[doc(hidden)]
 pub mod test_support;
 mod verdict;
@@ -91,6 +91,10 @@ pub use finding::{
 };
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use histories::mixed_types::mixed_types;
+#[doc(hidden)]
+pub use histories::objects::{Effect, object_effect, object_operation};
+#[doc(hidden)]
+pub use histories::prose::{group_digits, pluralize};
 #[doc(hidden)]
 pub use histories::rounds::{RecordedRound, Rounds};
 pub use histories::{canonical, event, fault, history, keyspace, ledger, notes, operation};

@@ -10,4 +10,4 @@ workloads:
   - { workload: { set: { read-ratio: 0.1 } }, clients: 2, rate: 100, timeout: 5s }
 phases: { warm-up: 1s, faults: 20s, recovery: 2s, quiesce: 10s }
 faults:
-  - disk: { trouble: { slow-syncs: 200ms }, power-loss: true, every: 1500ms, lasting: 1s }
+  - disk: { error: { slow-syncs: 200ms }, power-loss: true, every: 1500ms, lasting: 1s }

@@ -22,7 +22,6 @@ const LAYERS: &[(&str, &[&str])] = &[
         &[
             "histories",
             "anomaly_kind",
-            "display_name",
             "format",
             "verdict",
             "algorithms",
@@ -97,7 +96,7 @@ pub(crate) fn layer_complaint(name: &str, source: &str, library: &str) -> Option
         let own = path.split(['/', '.']).next()?;
         let Some(at) = layers.iter().position(|layer| *layer == own) else {
             let is_complete = folder.ends_with("/run") || *folder == "results/src";
-            let is_unlisted = is_complete && !["mod", "lib"].contains(&own);
+            let is_unlisted = is_complete && !["mod", "lib", "migration"].contains(&own);
             return is_unlisted
                 .then(|| format!("{name}: `{own}` is none of the layers of {folder}"));
         };

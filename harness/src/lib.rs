@@ -16,6 +16,7 @@ pub mod cli;
 pub mod cluster;
 #[doc(hidden)]
 pub mod faults;
+mod migration;
 #[doc(hidden)]
 pub mod plan;
 #[doc(hidden)]

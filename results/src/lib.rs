@@ -33,6 +33,8 @@ mod faults;
 pub mod known;
 mod latency;
 pub mod marks;
+#[doc(hidden)]
+pub mod migration;
 mod render;
 mod report;
 mod run;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use checker::display_name::{Effect, object_effect};
+use checker::{Effect, object_effect};
 use checker::{Function, Value};
 
 use crate::transactions;

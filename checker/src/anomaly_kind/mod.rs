@@ -22,14 +22,13 @@ const CYCLES: [(AnomalyKind, &str); 9] = [
 const CLIENT_ORDERS: [&str; 3] = ["", "-process", "-realtime"];
 
 impl AnomalyKind {
-    /// Returns the kind with this identifier or name, or `None` for the anomaly of a custom checker.
+    /// Returns the kind with this name, or `None` for the anomaly of a custom checker.
     pub fn from_name(name: &str) -> Option<AnomalyKind> {
         if name.contains(" + ") {
             let is_built_in = name.split(" + ").all(|it| AnomalyKind::from_name(it).is_some());
             return is_built_in.then_some(AnomalyKind::CyclicVersionOrder);
         }
-        let plain =
-            AnomalyKind::ALL.iter().copied().find(|it| it.id() == name || it.name() == name);
+        let plain = AnomalyKind::ALL.iter().copied().find(|it| it.name() == name);
         plain.or_else(|| cycles().find(|(_, it)| it == name).map(|(kind, _)| kind))
     }
 
@@ -49,6 +48,6 @@ impl AnomalyKind {
 
 fn cycles() -> impl Iterator<Item = (AnomalyKind, String)> {
     CYCLES.into_iter().flat_map(|(kind, shape)| {
-        CLIENT_ORDERS.map(|order| (kind, format!("{}{order}{shape}", kind.id())))
+        CLIENT_ORDERS.map(|order| (kind, format!("{}{order}{shape}", kind.name())))
     })
 }

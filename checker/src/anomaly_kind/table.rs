@@ -1,10 +1,10 @@
 //! The table of anomaly kinds.
 //!
-//! Identifiers are recorded in findings, snapshots and known failures, so they never change. Reports show the name
-//! after `as`, if there is one. A meaning must be true for every checker that reports the kind.
+//! Names are recorded in findings, snapshots and known failures, so a new one needs a migration.
+//! A meaning must be true for every checker that reports the kind.
 
 macro_rules! anomaly_kinds {
-    ($($variant:ident $id:literal $(as $name:literal)?: $meaning:literal)*) => {
+    ($($variant:ident $name:literal: $meaning:literal)*) => {
         /// A kind of anomaly that a built-in checker reports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[non_exhaustive]
@@ -15,14 +15,9 @@ macro_rules! anomaly_kinds {
         impl AnomalyKind {
             pub(super) const ALL: &[AnomalyKind] = &[$(AnomalyKind::$variant,)*];
 
-            /// Returns the stable identifier, as in [`Anomaly::name`](crate::Anomaly::name).
-            pub const fn id(self) -> &'static str {
-                match self { $(AnomalyKind::$variant => $id,)* }
-            }
-
-            /// Returns the name that reports show.
-            pub fn name(self) -> &'static str {
-                match self { $(AnomalyKind::$variant => [$($name,)? $id][0],)* }
+            /// Returns its name, as in [`Anomaly::name`](crate::Anomaly::name).
+            pub const fn name(self) -> &'static str {
+                match self { $(AnomalyKind::$variant => $name,)* }
             }
 
             /// Returns a sentence that defines it without formal terms.
@@ -41,10 +36,10 @@ anomaly_kinds! {
     FailedRecovery "failed recovery": "Recovery from a crash failed."
     CorruptValue "corrupt value": "A node returned data that no client can have written."
     AnswerWithoutMajority "answer without a majority": "A node answered although it could not reach a majority of the key's replicas."
-    AvailabilityViolation "no answer where one is owed" as "availability violation": "During a partition, too few requests succeeded on a side that had to answer."
-    ConvergenceTimeout "never at rest" as "convergence timeout": "The cluster did not converge in time after the faults had ended."
+    AvailabilityViolation "availability violation": "During a partition, too few requests succeeded on a side that had to answer."
+    ConvergenceTimeout "convergence timeout": "The cluster did not converge in time after the faults had ended."
     NoProgressAfterHealing "no progress after healing": "Requests kept failing after the last fault had ended."
-    PostRecoveryOutage "lasting refusal" as "post-recovery outage": "The cluster kept refusing an operation after the faults had ended."
+    PostRecoveryOutage "post-recovery outage": "The cluster kept refusing an operation after the faults had ended."
     NoLeaderElected "no leader elected": "A connected majority did not elect a leader in time."
     TwoLeaders "two leaders": "Several nodes kept claiming to lead although they reached each other."
     Outage "outage": "No request succeeded for longer than is allowed."
@@ -96,7 +91,7 @@ anomaly_kinds! {
     ReorderedDequeue "reordered dequeue": "A value overtook one that had been enqueued before it."
     LockHeldTwice "lock held twice": "A lock was granted while a client still relied on an earlier grant."
     OverlappingLeases "overlapping leases": "A lock was granted before another owner's lease had ended."
-    ReleaseOfUnheldLock "release without a hold" as "release of an unheld lock": "A client released a lock that it did not hold."
+    ReleaseOfUnheldLock "release of an unheld lock": "A client released a lock that it did not hold."
     DuplicateFencingToken "duplicate fencing token": "Two grants of a lock got the same fencing token."
     NonmonotonicFencingToken "nonmonotonic fencing token": "A later holder of a lock got a lower fencing token."
     LostRecord "lost record": "A record was in the log, but polls that should have returned it did not."

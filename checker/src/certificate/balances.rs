@@ -119,7 +119,7 @@ pub(super) fn agree(
     }
 }
 
-/// Returns an error unless the reads of `witness` break the promise, and money enters or leaves the bank
+/// Returns an error unless the reads of `witness` break the property, and money enters or leaves the bank
 /// by no operation of `all`.
 pub(super) fn are_broken(
     all: &[&Operation],

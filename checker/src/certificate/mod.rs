@@ -13,11 +13,11 @@
 //!
 //! ```text
 //! {"key":"register:1","model":"register","verdict":"valid","order":[1,4,2]}
-//! {"key":"register:2","model":"register","verdict":"invalid","anomaly":"stale read","witness":[7,9,12]}
+//! {"key":"register:2","model":"register","verdict":"invalid","anomaly":"stale read","counterexample":[7,9,12]}
 //! {"key":"register:3","model":"register","verdict":"unknown","why":"the search gave up …"}
 //! ```
 //!
-//! | promise | a claim is about | valid is shown by | invalid is shown by |
+//! | property | a claim is about | valid is shown by | invalid is shown by |
 //! |---|---|---|---|
 //! | linearizable | each key | an order | a few operations without one |
 //! | sequential | each key | an order that need not respect real time | a few operations without one |
@@ -58,14 +58,15 @@ use crate::properties::Property;
 
 /// The claims of a checker about a history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
-    /// The promise that the claims are about.
+    /// The property that the claims are about.
     #[serde(default)]
-    pub promise: Property,
+    pub property: Property,
     /// The number of operations in the history. Detects a certificate of another history.
     pub operations: usize,
-    /// One claim for each key; or a single one without a key, if the promise is about all keys
+    /// One claim for each key; or a single one without a key, if the property is about all keys
     /// together.
     pub keys: Vec<OfKey>,
     /// The total and the accounts that a claim about a bank assumes.
@@ -94,7 +95,7 @@ impl Certificate {
     /// Builds a certificate from `finding`, which is about all keys of `history` together. A valid
     /// one contains the lines of `order`. The caller adds what `finding` assumes.
     pub(crate) fn unverified(
-        promise: Property,
+        property: Property,
         history: &History,
         finding: Finding,
         order: impl FnOnce() -> Vec<usize>,
@@ -110,7 +111,7 @@ impl Certificate {
         let operations = history.operations().len();
         let initial = history.ledger().value(history.ledger().initial(None));
         let keys = vec![OfKey { key: None, model: None, initial, claim }];
-        Certificate { promise, operations, keys, ..Certificate::default() }
+        Certificate { property, operations, keys, ..Certificate::default() }
     }
 
     /// Withdraws the claim about all keys together if it cannot be verified.
@@ -128,7 +129,7 @@ pub struct OfKey {
     /// The key; absent if the history is of a single object without a name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The model that the key was checked against; absent if the promise is not about single
+    /// The model that the key was checked against; absent if the property is not about single
     /// objects. For transactions, `Register` states that keys are known to have begun with `initial`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<Kind>,
@@ -158,6 +159,7 @@ pub enum Claim {
         anomaly: String,
         /// Lines of the invocations, from one, of a few operations that have no valid order by
         /// themselves.
+        #[serde(rename = "counterexample")]
         witness: Vec<usize>,
     },
     /// The certificate proves nothing about the key.

@@ -53,8 +53,8 @@ impl<'h> Store<'h> {
         Store { all, writers, initial }
     }
 
-    /// Returns `Ok` if `order` has every operation after its causes and satisfies `promise`.
-    pub(super) fn keeps(&self, promise: Property, order: &[&'h Operation]) -> Result<(), String> {
+    /// Returns `Ok` if `order` has every operation after its causes and satisfies `property`.
+    pub(super) fn keeps(&self, property: Property, order: &[&'h Operation]) -> Result<(), String> {
         self.is_known(|_| true)?;
         let mut taken = BTreeSet::new();
         let mut latest = BTreeMap::new();
@@ -82,13 +82,13 @@ impl<'h> Store<'h> {
         }
         match happened.find(|step| !taken.contains(&step.invoked)) {
             Some(step) => Err(format!("the order leaves out line {}", step.line())),
-            None => self.walk(promise, order),
+            None => self.walk(property, order),
         }
     }
 
-    /// Returns `Ok` if `few` alone already break `promise`. Their pasts in the whole history
+    /// Returns `Ok` if `few` alone already break `property`. Their pasts in the whole history
     /// contain at least these operations, so the whole breaks it too.
-    pub(super) fn breaks(&self, promise: Property, few: &[&'h Operation]) -> Result<(), String> {
+    pub(super) fn breaks(&self, property: Property, few: &[&'h Operation]) -> Result<(), String> {
         if few.len() > FEW_MOST {
             return Err(format!(
                 "the counterexample of {} operations is too large to verify",
@@ -97,8 +97,8 @@ impl<'h> Store<'h> {
         }
         self.is_known(|operation| few.iter().any(|one| one.key == operation.key))?;
         let Some(order) = self.causes_first(self.happened(few)) else { return Ok(()) };
-        match self.walk(promise, &order) {
-            Ok(()) => Err(format!("the counterexample is {promise}")),
+        match self.walk(property, &order) {
+            Ok(()) => Err(format!("the counterexample is {property}")),
             Err(_) => Ok(()),
         }
     }
@@ -170,11 +170,11 @@ impl<'h> Store<'h> {
         Some(order)
     }
 
-    /// Adds `steps` one by one to the pasts, up to the first that breaks `promise`.
-    fn walk(&self, promise: Property, steps: &[&'h Operation]) -> Result<(), String> {
+    /// Adds `steps` one by one to the pasts, up to the first that breaks `property`.
+    fn walk(&self, property: Property, steps: &[&'h Operation]) -> Result<(), String> {
         let mut pasts = Pasts::default();
         // Pairs of writes of one key: the older and the newer.
-        let (ranks, mut newer) = (promise == Property::Sessions, BTreeSet::new());
+        let (ranks, mut newer) = (property == Property::Sessions, BTreeSet::new());
         for step in steps {
             let (line, key) = (step.line(), key(step));
             let mut past = pasts.before(step.process);

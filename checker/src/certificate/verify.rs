@@ -35,7 +35,7 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
     if let Some(line) = certificate.keys.iter().find_map(|of| unordered_read(history, of)) {
         return Err(refuted("", format!("line {line} reads a list as a set, which has no order")));
     }
-    let time = match certificate.promise {
+    let time = match certificate.property {
         Property::Linearizability => Time::Real,
         Property::Sequential => Time::Session,
         _ => return of_all(history, certificate).map_err(|why| refuted("all keys", why)),
@@ -99,18 +99,18 @@ pub(crate) fn checked(time: Time, all: &[Operation], mut of: OfKey) -> OfKey {
 
 /// Verifies a claim about all keys together.
 fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, String> {
-    let (promise, all) = (certificate.promise, history.operations());
+    let (property, all) = (certificate.property, history.operations());
     let [OfKey { key: None, initial, claim, model }] = &certificate.keys[..] else {
-        return Err(format!("a certificate of {promise} has one entry for all keys together"));
+        return Err(format!("a certificate of {property} has one entry for all keys together"));
     };
     let every: Vec<&Operation> = all.iter().collect();
-    let may_overdraw = promise == Property::ConstantSum;
-    let uncertified = || Err(format!("the property {promise} has no certificates"));
+    let may_overdraw = property == Property::ConstantSum;
+    let uncertified = || Err(format!("the property {property} has no certificates"));
     match claim {
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
-        Claim::Valid { order } => match promise {
+        Claim::Valid { order } => match property {
             Property::Causal | Property::Sessions => {
-                Store::of(all, initial).keeps(promise, &named(&every, order)?)
+                Store::of(all, initial).keeps(property, &named(&every, order)?)
             }
             Property::Isolation(level) => transactions::keep(history, initial, level, order),
             Property::Bank | Property::ConstantSum => {
@@ -123,9 +123,9 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
         .map(|()| Verdict::Valid),
         Claim::Invalid { witness, .. } => {
             let few = named(&every, witness)?;
-            match promise {
+            match property {
                 Property::Causal | Property::Sessions => {
-                    Store::of(all, initial).breaks(promise, &few)
+                    Store::of(all, initial).breaks(property, &few)
                 }
                 Property::Isolation(level) => {
                     transactions::are_broken(history, initial, model.is_none(), level, witness)

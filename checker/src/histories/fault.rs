@@ -6,13 +6,13 @@
 //! invoke begin {"fault":1,"kind":"partition","nodes":["n1"],"description":"n1 | n2 n3"}
 //! info   begin {"fault":1,"kind":"partition", …, "evidence":{…}}     it took effect
 //! invoke end   {"fault":1,"kind":"partition"}
-//! info   end   {"fault":1,"kind":"partition","evidence":{"packets dropped":212},"bit":true}
+//! info   end   {"fault":1,"kind":"partition","evidence":{"packets dropped":212},"took effect":true}
 //! info   phase {"phase":"faults"}
 //! ```
 //!
 //! A partition that splits all nodes also has its `sides`: `[["n1"],["n2","n3"]]`.
 //!
-//! `bit` says whether the evidence shows that the fault had an effect. The
+//! `took effect` says whether the evidence shows that the fault had an effect. The
 //! [`Faults`](crate::Faults) checker judges faults without evidence, because a harness that injects
 //! nothing and reports *valid* is worse than none.
 //!
@@ -22,7 +22,7 @@
 //! ```text
 //! invoke begin {"fault":2,"kind":"wipe", …}
 //! invoke end   {"fault":2,"kind":"wipe", …}
-//! info   end   {"fault":2,"kind":"wipe","evidence":{"called off":"n1 has not caught up"},"bit":false}
+//! info   end   {"fault":2,"kind":"wipe","evidence":{"cancelled":"n1 has not caught up"},"took effect":false}
 //! ```
 
 use std::collections::BTreeMap;
@@ -34,6 +34,7 @@ use crate::notes::{Fault, FaultBegin, FaultEnd, Phase, RunNote};
 
 /// One fault, from its begin to its end.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct FaultWindow {
     /// Number of the fault within the run, counted from one.
     pub fault: u64,
@@ -64,7 +65,7 @@ pub struct FaultWindow {
     /// Measurements of the fault's effect.
     pub evidence: Note,
     /// Whether the evidence shows an effect.
-    pub bit: bool,
+    pub took_effect: bool,
 }
 
 /// Rejects a nemesis event that cannot be parsed as a fault or a phase.
@@ -128,8 +129,8 @@ impl FaultWindow {
     pub const OPTIONAL: &str = "optional";
     /// The name of the evidence which says why a scenario abandoned a round.
     pub const REASON: &str = "reason";
-    /// The name of the evidence that [`FaultWindow::called_off`] returns.
-    pub const CANCELLED: &str = "called off";
+    /// The name of the evidence that [`FaultWindow::cancellation`] returns.
+    pub const CANCELLED: &str = "cancelled";
     /// The name of the evidence that lists what the fault left unchecked.
     pub const NOT_CHECKED: &str = "not checked";
     /// The name of the evidence which says how far a clock was ahead at most.
@@ -152,7 +153,7 @@ impl FaultWindow {
     }
 
     /// Returns why the fault was called off, if it was.
-    pub fn called_off(&self) -> Option<&str> {
+    pub fn cancellation(&self) -> Option<&str> {
         let why = self.evidence.get(Self::CANCELLED)?.as_str();
         why.filter(|_| self.begin.is_none())
     }
@@ -170,7 +171,7 @@ impl FaultWindow {
             recalled: None,
             end: None,
             evidence: Note::new(),
-            bit: false,
+            took_effect: false,
         }
     }
 
@@ -191,6 +192,6 @@ impl FaultWindow {
             self.nodes = note.nodes;
         }
         self.evidence.extend(note.evidence.unwrap_or_default());
-        self.bit |= note.took_effect == Some(true);
+        self.took_effect |= note.took_effect == Some(true);
     }
 }

@@ -98,7 +98,8 @@ impl History {
     pub(crate) fn of(pairing: Pairing) -> History {
         let lines = pairing.lines();
         let (ledger, nemesis) = pairing.finish();
-        let (nemesis_lines, nemesis) = nemesis.into_iter().unzip();
+        let (nemesis_lines, mut nemesis): (_, Vec<_>) = nemesis.into_iter().unzip();
+        nemesis.iter_mut().for_each(crate::migration::migrate_note);
         History { ledger, nemesis, nemesis_lines, lines, ..History::default() }
     }
 

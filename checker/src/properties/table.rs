@@ -21,19 +21,19 @@ macro_rules! property_table {
                 |cx| Box::new(StaleReads::new(cx.keyspace));
             /// Every acknowledged write is still on the replicas at the end, unless a later write
             /// replaced it.
-            LostWrites: named("lost-writes").alias("durable")
+            LostWrites: named("lost-writes")
                 .on(&["register", "mv-register", "set", "transactions"]),
                 |cx| Box::new(LostWrites::new(cx.keyspace).with_replicas(cx.replicas)
                     .with_conflicts(cx.terms.conflicts));
             /// Deleted values do not come back.
-            Resurrection: named("resurrection").alias("deleted").on(&["register", "mv-register"]),
+            Resurrection: named("resurrection").on(&["register", "mv-register"]),
                 |cx| Box::new(Resurrection::new(cx.keyspace).with_replicas(cx.replicas)
                     .with_conflicts(cx.terms.conflicts));
             /// Values that are returned together are concurrent.
             FalseSiblings: named("false-siblings").on(&["mv-register"]),
                 |cx| Box::new(FalseSiblings::new(cx.keyspace));
             /// All replicas hold the same data at the end.
-            Convergence: named("convergence").alias("convergent")
+            Convergence: named("convergence")
                 .on(&["register", "mv-register", "set", "cas-register"]),
                 |cx| Box::new(Convergence::new(cx.keyspace).with_replicas(cx.replicas));
             /// During a partition, the side with a majority of a key's replicas answers, and no other.
@@ -45,7 +45,7 @@ macro_rules! property_table {
                 .on(&["register", "mv-register", "set", "cas-register", "custom"]),
                 |cx| Box::new(Availability::total(cx.keyspace));
             /// Operations are answered again after the last fault has healed.
-            Liveness: named("liveness").alias("live").deadline().certified(),
+            Liveness: named("liveness").deadline().certified(),
                 |cx| Box::new(Liveness::new(cx.keyspace, PROGRESS_WITHIN));
             /// Clients are never without an answer for longer than two seconds.
             Uninterrupted: named("uninterrupted").deadline(),

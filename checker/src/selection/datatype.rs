@@ -184,7 +184,7 @@ impl Selector<'_> {
         if self.hints.has_final_reads() {
             optional.push(
                 self.optional(Property::Eventual)
-                    .forbidding(const { &[AnomalyKind::LostElement.id()] }),
+                    .forbidding(const { &[AnomalyKind::LostElement.name()] }),
             );
         }
         let required = if self.hints.asks(&Function::ReadReplica) {
@@ -192,7 +192,7 @@ impl Selector<'_> {
             optional.push(
                 self.optional(Property::Set)
                     .stronger()
-                    .forbidding(const { &[AnomalyKind::DuplicatedElement.id()] }),
+                    .forbidding(const { &[AnomalyKind::DuplicatedElement.name()] }),
             );
             self.lost_writes()
         } else {

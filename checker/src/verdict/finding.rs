@@ -165,6 +165,7 @@ pub struct LevelVerdict {
 
 /// One violation of a promise, with its witness.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Anomaly {
     /// The established name of the anomaly: `stale read`, `lost acknowledged write`, `divergent
     /// replicas`, …
@@ -173,6 +174,7 @@ pub struct Anomaly {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The fewest operations that show the anomaly, sorted by invocation.
+    #[serde(rename = "counterexample")]
     pub witness: Vec<Operation>,
     /// One paragraph that explains why these operations contradict each other.
     pub because: String,

@@ -10,18 +10,19 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::crash_cause::{CrashCause, constant_words, last_line};
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Finding};
 use crate::history::History;
 use crate::notes::{Assertions, Crash, CrashRecovery, Quiesce, RunNote as _, Unserved};
-use crate::{AnomalyKind, display_name};
 
 /// Identifies a failure across runs, for grouping and deduplication.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub struct Signature {
     /// The checker that has found it.
     pub checker: String,
-    /// The identifier of the anomaly.
+    /// The name of the anomaly.
     pub anomaly: String,
     /// A hash of the cause, for a crash and the like. The text could hold parts of a secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -54,14 +55,15 @@ impl Signature {
     /// Returns eight hexadecimal digits that stand for this failure of the servers `target`.
     pub fn fingerprint(&self, target: &str) -> String {
         let cause = self.cause.as_deref().unwrap_or_default();
-        hash(&format!("{target} {} ({}) {cause}", self.anomaly, self.checker))
+        let anomaly = crate::migration::original_anomaly_name(&self.anomaly);
+        hash(&format!("{target} {anomaly} ({}) {cause}", self.checker))
     }
 }
 
 /// `stale read (linearizability)`.
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({})", display_name::anomaly(&self.anomaly), self.checker)
+        write!(f, "{} ({})", self.anomaly, self.checker)
     }
 }
 

@@ -30,8 +30,8 @@ fn history(lines: &str) -> History {
 
 fn certificate(history: &History, model: Kind, claim: Claim) -> Certificate {
     let keys = vec![OfKey { key: None, model: Some(model), initial: Value::Nil, claim }];
-    let promise = Property::Linearizability;
-    Certificate { promise, operations: history.operations().len(), keys, ..Certificate::default() }
+    let property = Property::Linearizability;
+    Certificate { property, operations: history.operations().len(), keys, ..Certificate::default() }
 }
 
 fn ordered(history: &History, model: Kind, order: &[usize]) -> Result<Verdict, Refuted> {
@@ -200,7 +200,7 @@ fn no_part_of_a_good_history_proves_it_bad() {
                 claim,
             }];
             let certificate = Certificate {
-                promise: Property::Linearizability,
+                property: Property::Linearizability,
                 operations: 8,
                 keys,
                 ..Certificate::default()
@@ -336,7 +336,7 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
     let zero = history("0 read\n0 ok 0");
     let claim = Claim::Valid { order: vec![1] };
     let counter =
-        Certificate { promise: Property::Sequential, ..certificate(&zero, Kind::Counter, claim) };
+        Certificate { property: Property::Sequential, ..certificate(&zero, Kind::Counter, claim) };
     assert_eq!(why(verify(&zero, &counter)), "only registers can be checked against session order");
 
     let failed = history("0 write 1\n0 fail\n0 write 2\n0 info");
@@ -348,7 +348,7 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
             claim: Claim::Valid { order },
         }];
         let idle = Certificate {
-            promise: Property::Causal,
+            property: Property::Causal,
             operations: 2,
             keys,
             ..Certificate::default()
@@ -358,9 +358,9 @@ fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
 
     // A correct verdict that cannot be verified is not claimed.
     let lists = history("0 write [2, 1]\n0 ok\n0 read\n0 ok [2, 1]");
-    for promise in [Property::Sequential, Property::Causal, Property::Sessions] {
-        let certificate = promise.certificate(&lists, &terms).unwrap();
-        assert_eq!(verify(&lists, &certificate), Ok(Verdict::Unknown), "{promise}");
+    for property in [Property::Sequential, Property::Causal, Property::Sessions] {
+        let certificate = property.certificate(&lists, &terms).unwrap();
+        assert_eq!(verify(&lists, &certificate), Ok(Verdict::Unknown), "{property}");
     }
 }
 
@@ -373,7 +373,7 @@ fn an_order_of_causes_holds_each_behind_its_own() {
         verify(
             &history,
             &Certificate {
-                promise: Property::Causal,
+                property: Property::Causal,
                 operations: 3,
                 keys,
                 ..Certificate::default()
@@ -386,14 +386,14 @@ fn an_order_of_causes_holds_each_behind_its_own() {
     assert_eq!(why(ordered(&[1, 3])), "the order leaves out line 5");
 }
 
-/// Returns the verdict on `promise`, after checking that its certificate is accepted and one with
+/// Returns the verdict on `property`, after checking that its certificate is accepted and one with
 /// the opposite claim is not.
-fn proven(promise: Property, history: &History, seed: u64) -> Verdict {
+fn proven(property: Property, history: &History, seed: u64) -> Verdict {
     let terms = Terms::default();
-    let mut certificate = promise.certificate(history, &terms).unwrap();
-    let verdict = promise.checker(&terms).check(history).verdict;
+    let mut certificate = property.certificate(history, &terms).unwrap();
+    let verdict = property.checker(&terms).check(history).verdict;
     let proven = verify(history, &certificate);
-    assert_eq!(proven, Ok(verdict), "{promise}, seed {seed}: {certificate:#?}\n{history:#?}");
+    assert_eq!(proven, Ok(verdict), "{property}, seed {seed}: {certificate:#?}\n{history:#?}");
     let lines = history.operations().iter().map(checker::Operation::line);
     for of in &mut certificate.keys {
         of.claim = match &of.claim {
@@ -409,14 +409,14 @@ fn proven(promise: Property, history: &History, seed: u64) -> Verdict {
     }
     if verdict != Verdict::Unknown {
         let proven = verify(history, &certificate);
-        assert!(proven.is_err(), "{promise}, seed {seed}: {certificate:#?}\n{history:#?}");
+        assert!(proven.is_err(), "{property}, seed {seed}: {certificate:#?}\n{history:#?}");
     }
     verdict
 }
 
 #[test]
 fn what_is_said_of_stores_of_registers_is_proven() {
-    for promise in [Property::Sequential, Property::Causal, Property::Sessions] {
+    for property in [Property::Sequential, Property::Causal, Property::Sessions] {
         let (mut valid, mut invalid) = (0, 0);
         for seed in sample(0..4_000_u64) {
             let operations = 3 + seed as usize % 7;
@@ -424,7 +424,7 @@ fn what_is_said_of_stores_of_registers_is_proven() {
             let draw =
                 Draw { operations, sessions: 3, keys: 2, cas, crashed, is_unique: seed % 9 > 0 };
             let history = history_of(&deeds(draw, &mut rng(seed)));
-            match proven(promise, &history, seed) {
+            match proven(property, &history, seed) {
                 Verdict::Valid => valid += 1,
                 Verdict::Invalid => invalid += 1,
                 Verdict::Unknown => {}
@@ -432,7 +432,7 @@ fn what_is_said_of_stores_of_registers_is_proven() {
         }
         assert!(
             valid > scaled(500) && invalid > scaled(500),
-            "{promise}: {valid} valid, {invalid} not"
+            "{property}: {valid} valid, {invalid} not"
         );
     }
 }

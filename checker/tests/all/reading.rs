@@ -220,7 +220,7 @@ const FAULTS: &str = r#"{"time":1,"process":"nemesis","type":"info","f":"phase",
 {"time":7,"process":"nemesis","type":"info","f":"begin","value":{"fault":1,"kind":"kill","nodes":["n2"],"description":"kill n2","evidence":{"exit":"SIGKILL"}}}
 {"time":8,"process":"nemesis","type":"invoke","f":"begin","value":{"fault":2,"kind":"pause","nodes":["n1"]}}
 {"time":9,"process":"nemesis","type":"invoke","f":"end","value":{"fault":1,"kind":"kill"}}
-{"time":11,"process":"nemesis","type":"info","f":"end","value":{"fault":1,"kind":"kill","evidence":{"restarted after ms":4},"bit":true}}
+{"time":11,"process":"nemesis","type":"info","f":"end","value":{"fault":1,"kind":"kill","evidence":{"restarted after ms":4},"took effect":true}}
 "#;
 
 #[test]
@@ -228,10 +228,10 @@ fn faults_and_phases_are_read_back() {
     let history = parse(FAULTS).unwrap();
     let [kill, pause] = &history.faults()[..] else { panic!("two faults") };
     assert_eq!((kill.fault, kill.kind.as_str(), kill.description.as_str()), (1, "kill", "kill n2"));
-    assert_eq!((kill.begin, kill.end, kill.bit), (Some(7), Some(11), true));
+    assert_eq!((kill.begin, kill.end, kill.took_effect), (Some(7), Some(11), true));
     assert_eq!(kill.nodes, ["n2"]);
     assert_eq!(kill.evidence.keys().collect::<Vec<_>>(), ["exit", "restarted after ms"]);
-    assert_eq!((pause.begin, pause.end, pause.bit), (None, None, false));
+    assert_eq!((pause.begin, pause.end, pause.took_effect), (None, None, false));
     let phases = [("warm up".to_owned(), 1, Some(5)), ("faults".to_owned(), 5, None)];
     assert_eq!(history.phases(), phases);
 }

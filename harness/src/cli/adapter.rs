@@ -40,7 +40,7 @@ enum AdapterCommand {
 #[command(after_help = EXAMPLES)]
 struct CheckArguments {
     /// Address of a server that the client can use; the test writes keys that begin with `register:`
-    #[arg(long, visible_alias = "address", value_name = "IP:PORT")]
+    #[arg(long, value_name = "IP:PORT")]
     node: SocketAddr,
     /// The client: a program with its arguments
     #[arg(required = true, last = true, value_name = "COMMAND")]

@@ -56,14 +56,8 @@ pub(crate) struct BisectArguments {
     #[arg(long, value_name = "DIR", conflicts_with = "results")]
     runs: Option<PathBuf>,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -98,7 +92,7 @@ fn search(
 ) -> Result<u8, Failure> {
     let BisectArguments { good, between, bad, execution, times, .. } = arguments;
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
-    let (executor, last) = (execution.executor(arguments.tier)?, builds.len() - 1);
+    let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
     let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
     let kept = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);

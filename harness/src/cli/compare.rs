@@ -37,7 +37,7 @@ unknown, a side has under three runs, or the time limit was reached; 254 wrong u
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
-#[command(mut_arg("seeds", |it| it.default_value("10").visible_alias("rounds")))]
+#[command(mut_arg("seeds", |it| it.default_value("10")))]
 pub(crate) struct CompareArguments {
     /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
     before: String,
@@ -48,21 +48,12 @@ pub(crate) struct CompareArguments {
     suite: Option<String>,
     #[command(flatten)]
     execution: Execution,
-    /// First seed, if --seeds is a count [default: 1]
-    #[arg(long, value_name = "SEED")]
-    first_seed: Option<u64>,
     /// Directory for the runs of suites
     #[arg(long, value_name = "DIR", default_value = "runs/compare", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -144,7 +135,7 @@ fn run_both(
     arguments: &CompareArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let seeds = arguments.execution.seeds_from(arguments.first_seed)?;
+    let seeds = arguments.execution.seeds();
     let (mut done, rounds) = (0, seeds.count());
     if !(3..=1000).contains(&rounds) {
         return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
@@ -154,7 +145,7 @@ fn run_both(
         before: Some(before),
         after,
         seeds,
-        executor: arguments.execution.executor(arguments.tier)?,
+        executor: arguments.execution.executor(arguments.network_mode)?,
         runs,
     };
     let result = turns.execute(|| {

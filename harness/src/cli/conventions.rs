@@ -94,23 +94,17 @@ fn an_option_takes_the_same_values_in_every_command() {
 }
 
 #[test]
-fn former_spellings_keep_their_meaning() {
+fn conveniences_mean_the_same_as_their_options() {
     let parse = |line: &str| {
         format!("{:?}", Arguments::try_parse_from(format!("schism {line}").split(' ')).unwrap())
     };
-    for (former, current) in [
-        ("explore --seeds 3..4", "explore --run-numbers 3..4"),
-        ("crash-points a --recording-limit 9", "crash-points a --trace-limit 9"),
+    for (one, other) in [
         ("sweep --fault delay", "sweep --fault impair"),
         ("sweep -n 3 -r 1,2 -w 2", "sweep --n 3 --r 1,2 --w 2"),
         ("run --plan-only", "run --dry-run"),
         ("matrix --print", "matrix --dry-run"),
-        ("check a --json --model set", "check a --findings --datatype set"),
-        ("crash-points a --model posix", "crash-points a --file-system posix"),
-        ("ctl heal --timeout 5", "ctl heal --call-timeout 5"),
-        ("selftest --timeout 5", "selftest --search-timeout 5"),
         ("run --time-limit 5s", "run --time-limit 5"),
     ] {
-        assert_eq!(parse(former), parse(current));
+        assert_eq!(parse(one), parse(other));
     }
 }

@@ -3,14 +3,13 @@
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use checker::Verdict;
 use clap::Args;
 
 use super::check::JudgeArguments;
 use super::{Failure, exit_code, print_error};
 use crate::cluster::network_mode::NetworkMode;
-use crate::plan::aliases;
 use crate::plan::words::duration_or_seconds;
 use crate::trials::Seeds;
 use crate::trials::executor::{Executor, Stop};
@@ -44,28 +43,24 @@ fn jobs(text: &str) -> Result<Jobs, &'static str> {
 }
 
 impl Execution {
-    /// Returns the seeds, moved to `--first-seed` if that was given. *Requires* a default for `--seeds`.
-    pub(super) fn seeds_from(&self, first: Option<u64>) -> Result<Seeds, Failure> {
-        let seeds = self.seeds.expect("the command sets a default");
-        let seeds = first.map_or(Some(seeds), |first| seeds.starting_at(first));
-        seeds.context("--first-seed needs a count as --seeds, not a range").map_err(Failure::usage)
+    /// *Requires* a default for `--seeds`.
+    pub(super) fn seeds(&self) -> Seeds {
+        self.seeds.expect("the command sets a default")
     }
 
     /// Returns an executor that kills the runs that it stops.
-    pub(super) fn executor(&self, tier: NetworkMode) -> Result<Executor, Failure> {
+    pub(super) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
-        let options: Vec<_> =
-            tier.words().split_whitespace().map(|it| aliases::RUN_OPTIONS.stored(it)).collect();
-        Executor::new(jobs, self.time_limit, &options.join(" ")).map_err(Failure::harness)
+        Executor::new(jobs, self.time_limit, network_mode.words()).map_err(Failure::harness)
     }
 
     /// Returns an executor whose stopped runs still check what they have recorded.
     pub(super) fn graceful_executor(
         &self,
-        tier: NetworkMode,
+        network_mode: NetworkMode,
         judge: JudgeArguments,
     ) -> Result<Executor, Failure> {
-        let mut executor = self.executor(tier)?;
+        let mut executor = self.executor(network_mode)?;
         executor.options.extend(judge.words().split_whitespace().map(str::to_owned));
         executor.grace = judge.time_budget().saturating_add(GRACE);
         Ok(executor)
@@ -87,17 +82,6 @@ pub(super) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failu
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_first_seed_moves_a_count_and_is_refused_for_a_range() {
-        let seeds = |text: &str, first| {
-            let execution = Execution { seeds: text.parse().ok(), ..Execution::default() };
-            execution.seeds_from(Some(first)).ok().map(|seeds| seeds.iter().collect::<Vec<_>>())
-        };
-        assert_eq!(seeds("2", 7), Some(vec![7, 8]));
-        assert_eq!(seeds("2", u64::MAX), Some(vec![u64::MAX, 0]));
-        assert_eq!(seeds("3..4", 7), None);
-    }
 
     #[test]
     fn valid_runs_before_a_stop_give_no_valid_verdict() {

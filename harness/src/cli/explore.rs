@@ -12,7 +12,6 @@ use super::input::{load_suite, seed};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
-use crate::plan::aliases;
 use crate::plan::suite::NODES_MAX;
 use crate::trials::batch::Shard;
 use crate::trials::explore::space::{Space, fault_kinds};
@@ -43,8 +42,8 @@ Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no f
 /// Arguments of `schism explore`
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("auto")))]
-#[command(mut_arg("seeds", |it| it.long("run-numbers").visible_alias("seeds").help(SEEDS_HELP)))]
-#[command(mut_arg("time_limit", |it| it.default_value("10m").visible_alias("for")))]
+#[command(mut_arg("seeds", |it| it.help(SEEDS_HELP)))]
+#[command(mut_arg("time_limit", |it| it.default_value("10m")))]
 pub(crate) struct ExploreArguments {
     /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
     #[arg(value_name = "SUITE")]
@@ -76,14 +75,8 @@ pub(crate) struct ExploreArguments {
     #[arg(long, value_name = "DIR", default_value = RUNS, conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -112,7 +105,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: command_name(),
-        executor: arguments.execution.executor(arguments.tier)?,
+        executor: arguments.execution.executor(arguments.network_mode)?,
         report: print_error,
     };
     print_error(&format!(
@@ -141,9 +134,10 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
 
 /// Also accepts `delay`, as `sweep` names its `impair`.
 fn fault_parser() -> impl TypedValueParser<Value = String> {
-    let value = |kind| PossibleValue::new(aliases::FAULTS.documented(kind)).alias(kind);
-    let values =
-        fault_kinds().into_iter().map(value).chain([PossibleValue::new("delay").hide(true)]);
+    let values = fault_kinds()
+        .into_iter()
+        .map(PossibleValue::new)
+        .chain([PossibleValue::new("delay").hide(true)]);
     PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
 }
 

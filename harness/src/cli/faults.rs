@@ -6,7 +6,6 @@ use clap::Args;
 
 use super::{Failure, say, style};
 use crate::faults::registry::{self, Registered};
-use crate::plan::aliases;
 use crate::plan::fault::{Entry, Parameter};
 
 /// Width of the column of names.
@@ -52,7 +51,7 @@ fn catalogue() -> impl Iterator<Item = &'static Entry> {
 }
 
 fn name(entry: &Entry) -> &'static str {
-    aliases::FAULTS.documented(entry.kind)
+    entry.kind
 }
 
 /// Returns what the fault needs of a target, as a sentence.
@@ -92,7 +91,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 pub(crate) fn summary() -> String {
     let line = |fault: &Registered| {
         let first = fault.manual.what.split('.').next().unwrap_or_default();
-        style().wrap(&format!("  {:<INDENT$}", aliases::FAULTS.documented(fault.name)), first)
+        style().wrap(&format!("  {:<INDENT$}", fault.name), first)
     };
     let lines: String = registry::all().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")

@@ -7,7 +7,6 @@ use rand::TryRng;
 
 use super::{Failure, compose, print_error, text_file};
 use crate::plan::Plan;
-use crate::plan::aliases;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Embedded, Suite, store_options};
@@ -51,10 +50,7 @@ pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
     let text = embedded
         .map_or_else(|| text_file::read(Path::new(name)), Ok)
         .with_context(|| {
-            let known: Vec<&str> = crate::plan::suite::EMBEDDED
-                .iter()
-                .map(|it| aliases::SUITES.documented(it.name))
-                .collect();
+            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
             format!(
                 "failed to read the suite {name} (a file, or one of the embedded suites: {})",
                 known.join(", ")

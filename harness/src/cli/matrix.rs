@@ -13,7 +13,6 @@ use super::execution::conclude;
 use super::result::Reporter;
 use super::search::SearchOptions;
 use super::{Failure, print_error, say, style, text_file};
-use crate::plan::aliases;
 use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
 use crate::trials::sweep::{Cell, Grid, Table, Tally};
 
@@ -63,15 +62,11 @@ fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     let matrix = read(arguments).map_err(Failure::usage)?;
     known(&arguments.row, &names(&matrix.configurations), "row")?;
     let names = names(&matrix.faults);
-    let resolve = |name: &String| {
-        let spellings = [name.as_str(), aliases::COLUMNS.stored(name)];
-        spellings.into_iter().find(|it| names.contains(it)).unwrap_or(name).to_owned()
-    };
-    let columns: Vec<_> = arguments.column.iter().map(resolve).collect();
-    known(&columns, &names, "column")?;
+    let columns = &arguments.column;
+    known(columns, &names, "column")?;
     let among = |asked: &[String], name: &String| asked.is_empty() || asked.contains(name);
     let is_asked =
-        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(&columns, &cell.fault);
+        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(columns, &cell.fault);
     let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
     Ok((matrix, numbers))
 }

@@ -67,6 +67,7 @@ mod workloads;
 
 use std::panic::catch_unwind;
 
+use clap::error::ErrorKind::{InvalidSubcommand, InvalidValue, UnknownArgument};
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use sandbox::isolation::container;
 
@@ -74,7 +75,7 @@ use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{Failure, exit_code, without_repeated_causes};
 pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
 use self::invocation::{command_line, command_name, default_runs};
-use crate::plan::aliases;
+use crate::plan::suite::UPGRADE_HELP;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Jepsen-style testing: run a cluster under faults and check its history
@@ -107,15 +108,11 @@ enum Command {
     Demo(run::DemoArguments),
     /// Search for bugs with random clusters, workloads and faults
     Explore(explore::ExploreArguments),
-    /// Run `explore`, for one minute by default
-    #[command(hide = true, mut_arg("time_limit", |argument| argument.default_value("1m")))]
-    Swarm(explore::ExploreArguments),
     /// Check the states that a crash can leave on a disk
     CrashPoints(crash_points::CrashPointsArguments),
     /// Count coverage marks and list those never reached
     Marks(marks::MarksArguments),
     /// Replay the plan of an earlier run, once or many times
-    #[command(alias = "batch-run")]
     Replay(replay::ReplayArguments),
     /// Minimize the operations and faults of a failing run
     Shrink(shrink::ShrinkArguments),
@@ -128,7 +125,6 @@ enum Command {
     /// Measure latency and throughput, up to saturation
     Bench(bench::BenchArguments),
     /// Compare N/R/W configurations under faults
-    #[command(alias = "compare-configs")]
     Sweep(sweep::SweepArguments),
     /// Compare two runs, suites, builds, benchmarks or sweeps
     Compare(compare::CompareArguments),
@@ -234,6 +230,9 @@ fn run_command_line() -> u8 {
             // clap also returns `--help` and `--version` as errors, and prints them to standard output.
             let code = if error.use_stderr() { WRONG_USAGE } else { 0 };
             let _ = error.print();
+            if matches!(error.kind(), UnknownArgument | InvalidSubcommand | InvalidValue) {
+                print_error(&format!("help: {UPGRADE_HELP}"));
+            }
             if code == WRONG_USAGE {
                 result::record_wrong_usage(&error.to_string());
             }
@@ -264,9 +263,7 @@ fn run_command_line() -> u8 {
         Some(Command::Ctl(arguments)) => live::ctl(&arguments),
         Some(Command::Exec(arguments)) => live::exec(&arguments),
         Some(Command::Demo(arguments)) => run::demo(&arguments),
-        Some(Command::Explore(arguments) | Command::Swarm(arguments)) => {
-            explore::explore(&arguments)
-        }
+        Some(Command::Explore(arguments)) => explore::explore(&arguments),
         Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
         Some(Command::CrashWorker) => crash_points::worker(),
         Some(Command::Guest(arguments)) => recording::guest(&arguments),
@@ -311,13 +308,7 @@ fn run_command_line() -> u8 {
 
 fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
-        let known = || {
-            EMBEDDED
-                .iter()
-                .map(|it| aliases::SUITES.documented(it.name))
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
+        let known = || EMBEDDED.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
         let embedded = Embedded::named(name).ok_or_else(|| {
             Failure::usage(anyhow::anyhow!(
                 "there is no embedded suite {name:?}; there are {}",
@@ -330,7 +321,7 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map(|suite| suite.about).unwrap_or_default();
-        let name = aliases::SUITES.documented(embedded.name);
+        let name = embedded.name;
         say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
     }
     Ok(0)
@@ -342,42 +333,6 @@ mod conventions;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::Plan;
-    use crate::plan::suite::smoke_with;
-
-    #[test]
-    fn old_and_new_names_give_the_same_result() {
-        type Outcome = fn(&str) -> String;
-        let options: Outcome = |line| {
-            format!("{:?}", Arguments::try_parse_from(format!("schism {line}").split(' ')).unwrap())
-        };
-        let plan: Outcome = |fault| {
-            let suite = smoke_with("", &[&format!("{fault} every: 2s, lasting: 1s }}")]);
-            serde_yaml::to_string(&Plan::resolve(suite.unwrap(), 1)).unwrap()
-        };
-        let error_line: Outcome = |fault| {
-            let error = smoke_with("", &[fault]).unwrap_err();
-            error.split("smoke.yaml:").nth(1).unwrap().split(':').next().unwrap().to_owned()
-        };
-        let suite: Outcome = |name| Embedded::named(name).unwrap().text.to_owned();
-        for (outcome, text, old, new) in [
-            (options, "run --@ relays", "tier", "network-mode"),
-            (options, "run --@", "healthy", "control"),
-            (options, "selftest --@ 5", "patience", "timeout"),
-            (options, "check h --@ causal", "promise", "property"),
-            (options, "sweep --fault @", "calm,cut,power", "none,partition,power-loss"),
-            (plan, "@: {", "storm", "crash-loop"),
-            (plan, "@: {", "damage", "corruption"),
-            (plan, "damage: { @: truncation,", "decay", "mode"),
-            (plan, "disk: { @: full,", "trouble", "error"),
-            (error_line, "@: { at: 1s,\n      lasting: 1ms }", "storm", "crash-loop"),
-            (suite, "@", "stand-ins", "fallback-replicas"),
-        ] {
-            let result = outcome(&text.replace('@', new));
-            assert_eq!(result, outcome(&text.replace('@', old)), "{new}");
-            assert!(!result.contains(&format!(" {new}:\n")), "plans must store `{old}`");
-        }
-    }
 
     #[test]
     fn a_cause_is_told_once() {

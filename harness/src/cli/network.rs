@@ -22,8 +22,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// More than a pipe holds.
 const LINES_PER_POLL_MAX: usize = 100_000;
 
-/// Refuses missing secrets, a tier or captures for nodes that run on hosts, and a planted bug that this build lacks.
-pub(super) fn check(suite: &Suite, tier: NetworkMode) -> Result<(), Failure> {
+/// Refuses missing secrets, a network mode or captures for nodes that run on hosts, and a planted bug that this build lacks.
+pub(super) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
     super::bugs::check_available(suite.bug.is_some())?;
     if suite.pcap && !suite.cluster.hosts.is_empty() {
@@ -31,7 +31,7 @@ pub(super) fn check(suite: &Suite, tier: NetworkMode) -> Result<(), Failure> {
             anyhow!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);
         return Err(Failure::usage(why));
     }
-    if tier == NetworkMode::Auto || suite.cluster.hosts.is_empty() {
+    if network_mode == NetworkMode::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }
     let suite = &suite.suite;
@@ -40,29 +40,29 @@ pub(super) fn check(suite: &Suite, tier: NetworkMode) -> Result<(), Failure> {
     )))
 }
 
-/// Enters `tier`, or takes the hosts of `plan`. Returns the name of the tier for reports.
+/// Enters `network_mode`, or takes the hosts of `plan`. Returns the name of the network mode for reports.
 ///
 /// *Requires*: a single-threaded process.
-pub(super) fn enter(plan: &Plan, tier: NetworkMode) -> Result<String, Failure> {
+pub(super) fn enter(plan: &Plan, network_mode: NetworkMode) -> Result<String, Failure> {
     prepare(plan)?;
-    enter_prepared(plan, tier)
+    enter_prepared(plan, network_mode)
 }
 
 /// Does the part of [`enter`] that follows [`prepare`].
-pub(super) fn enter_prepared(plan: &Plan, tier: NetworkMode) -> Result<String, Failure> {
+pub(super) fn enter_prepared(plan: &Plan, network_mode: NetworkMode) -> Result<String, Failure> {
     let hosts = &plan.suite.cluster.hosts;
     let entered = if hosts.is_empty() {
-        tier.enter()
+        network_mode.enter()
     } else {
         EnteredNetwork::on_hosts(hosts, |host| {
             print_error(&format!("waiting for another run on {}", host.via));
         })
     };
-    let EnteredNetwork { tier, wanting } = entered.map_err(Failure::harness)?;
+    let EnteredNetwork { network_mode, wanting } = entered.map_err(Failure::harness)?;
     if let Some(why) = wanting {
-        print_error(&format!("network {tier}, not namespaces: {why}; see `schism doctor`"));
+        print_error(&format!("network {network_mode}, not namespaces: {why}; see `schism doctor`"));
     }
-    Ok(tier)
+    Ok(network_mode)
 }
 
 /// Does what needs the machine's network or Docker, and announces the run.

@@ -29,7 +29,7 @@ const HANG_MARGIN: Duration = Duration::from_mins(30);
 #[command(next_help_heading = "Exact replay")]
 pub(super) struct ExactArguments {
     /// Replay a recording, and verify its history and logs
-    #[arg(long, conflicts_with_all = ["record", "times", "seeds", "time_limit", "pcap", "tier"])]
+    #[arg(long, conflicts_with_all = ["record", "times", "seeds", "time_limit", "pcap", "network_mode"])]
     pub(super) exact: bool,
     /// Stop before an operation, and wait for gdb
     #[arg(long, requires = "exact")]
@@ -81,7 +81,7 @@ pub(super) fn check(suite: &Suite) -> Result<(), Failure> {
 pub(super) fn record(
     plan: &Plan,
     directory: &RunDirectory,
-    tier: NetworkMode,
+    network_mode: NetworkMode,
     judge: JudgeArguments,
 ) -> Result<u8, Failure> {
     network::prepare(plan)?;
@@ -91,7 +91,7 @@ pub(super) fn record(
     options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
     let run = vm::Run {
         directory: directory.path(),
-        arguments: if tier == NetworkMode::Relays {
+        arguments: if network_mode == NetworkMode::Relays {
             vec!["--relays".to_owned()]
         } else {
             Vec::new()
@@ -154,8 +154,9 @@ pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&directory.plan())?;
     crate::plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
-    let tier = if arguments.relays { NetworkMode::Relays } else { NetworkMode::Namespaces };
-    let network_mode = format!("{} in QEMU", tier.enter().map_err(Failure::harness)?.tier);
+    let network_mode = if arguments.relays { NetworkMode::Relays } else { NetworkMode::Namespaces };
+    let network_mode =
+        format!("{} in QEMU", network_mode.enter().map_err(Failure::harness)?.network_mode);
     let mut ending =
         run_cluster(&plan, &directory, network_mode, &Progress::new(plan.faults.len()), None);
     // They may read files that the run has written, which exist only here.

@@ -43,14 +43,8 @@ pub(crate) struct ReplayArguments {
     #[arg(long)]
     pub(super) record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) times: u16,
@@ -91,13 +85,24 @@ pub(super) fn replay_plan(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let ReplayArguments {
-        plan: source, tier, times, execution, judge, repeat, pcap, record, ..
+        plan: source,
+        network_mode,
+        times,
+        execution,
+        judge,
+        repeat,
+        pcap,
+        record,
+        ..
     } = arguments;
     let runs = &reproduction.resolve(&arguments.runs)?;
     let _entered = reproduction.enter()?;
     let mut plan = reproduction.plan()?;
+    if let Some(note) = plan.replay_note.take() {
+        print_error(&format!("note: {note}"));
+    }
     plan.suite.pcap |= pcap;
-    network::check(&plan.suite, *tier)?;
+    network::check(&plan.suite, *network_mode)?;
     if *record {
         recording::check(&plan.suite)?;
     }
@@ -116,9 +121,9 @@ pub(super) fn replay_plan(
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let command = reproduction.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command}{record}{runs}{}{}", tier.words(), judge.words())
+        format!("{command}{record}{runs}{}{}", network_mode.words(), judge.words())
     });
-    let result = execute(&plan, &directory, *tier, *record, &repeat, *judge);
+    let result = execute(&plan, &directory, *network_mode, *record, &repeat, *judge);
     reporter.add_run(directory.path(), &source.to_string_lossy());
     result
 }
@@ -140,7 +145,8 @@ fn replay_many(
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let mut executor = arguments.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    let mut executor =
+        arguments.execution.graceful_executor(arguments.network_mode, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     let runs = reporter.home(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));

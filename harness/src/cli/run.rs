@@ -57,14 +57,8 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -104,7 +98,7 @@ pub(crate) fn run(
 
 fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
     let suite = arguments.load(source)?;
-    network::check(&suite, arguments.tier)?;
+    network::check(&suite, arguments.network_mode)?;
     Ok(Plan::resolve(suite, seed(arguments.seed)?))
 }
 
@@ -119,16 +113,23 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let plan = resolve(source, arguments)?;
     let seed = plan.seed;
     let (command, kept) = (command_name(), runs_option(&arguments.runs));
-    let (tier, judged) = (arguments.tier.words(), arguments.judge.words());
+    let (network_mode, judged) = (arguments.network_mode.words(), arguments.judge.words());
     let healthy = if arguments.healthy { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
     let suite = shell_word(source) + &arguments.variables.words();
-    let repeat =
-        format!("{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{tier}{judged}");
+    let repeat = format!(
+        "{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{network_mode}{judged}"
+    );
     let directory = create_directory(&plan, &arguments.runs, reporter)?;
-    let result =
-        execute(&plan, &directory, arguments.tier, arguments.record, &repeat, arguments.judge);
+    let result = execute(
+        &plan,
+        &directory,
+        arguments.network_mode,
+        arguments.record,
+        &repeat,
+        arguments.judge,
+    );
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| with_known_failures(code, status))
 }
@@ -148,7 +149,7 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
     let options = RunOptions {
         seed: arguments.seed,
         runs: arguments.runs.clone(),
-        tier: arguments.tier,
+        network_mode: arguments.network_mode,
         ..RunOptions::default()
     };
     arguments.result.report("demo", |reporter| {
@@ -189,16 +190,16 @@ pub(super) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) 
 pub(super) fn execute(
     plan: &Plan,
     directory: &RunDirectory,
-    tier: NetworkMode,
+    network_mode: NetworkMode,
     is_recorded: bool,
     repeat: &str,
     judge: JudgeArguments,
 ) -> Result<u8, Failure> {
     print_header(plan, directory, repeat);
     if is_recorded {
-        return recording::record(plan, directory, tier, judge);
+        return recording::record(plan, directory, network_mode, judge);
     }
-    let network_mode = network::enter(plan, tier)?;
+    let network_mode = network::enter(plan, network_mode)?;
     let progress = Progress::new(plan.faults.len());
     let ending = run_cluster(plan, directory, network_mode, &progress, None);
     check_run(plan, directory, &ending, repeat, judge, Some(progress))
@@ -259,7 +260,7 @@ pub(super) fn check_run(
     let info = RunInfo {
         suite: plan.suite.suite.clone(),
         seed: plan.seed,
-        tier: ending.network_mode.clone(),
+        network_mode: ending.network_mode.clone(),
         started,
         repeat: repeat.to_owned(),
         nodes: plan.suite.node_names(),

@@ -24,12 +24,12 @@ pub(crate) struct RunOptions {
     #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
     pub(super) runs: PathBuf,
     /// Do a control run: disable the suite's planted bug; the run must then be valid
-    #[arg(long = "control", visible_alias = "healthy")]
+    #[arg(long = "control")]
     pub(super) healthy: bool,
     #[command(flatten)]
     pub(super) variables: Variables,
     /// Print the plan, and start nothing
-    #[arg(long, visible_aliases = ["dry-run", "print"])]
+    #[arg(long, visible_alias = "dry-run")]
     pub(super) plan_only: bool,
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
@@ -38,14 +38,8 @@ pub(crate) struct RunOptions {
     #[arg(long, conflicts_with = "plan_only")]
     pub(super) record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    pub(super) tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    pub(super) network_mode: NetworkMode,
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
 }
@@ -78,7 +72,7 @@ impl Default for RunOptions {
             plan_only: false,
             pcap: false,
             record: false,
-            tier: NetworkMode::default(),
+            network_mode: NetworkMode::default(),
             judge: JudgeArguments::default(),
         }
     }

@@ -17,24 +17,15 @@ use crate::trials::search::Search;
 pub(super) struct SearchOptions {
     #[command(flatten)]
     execution: Execution,
-    /// First seed, if --seeds is a count [default: 1]
-    #[arg(long, value_name = "SEED")]
-    first_seed: Option<u64>,
     /// Time to repeat a suite until its expected violation appears; a number alone is seconds
-    #[arg(long, visible_aliases = ["search-timeout", "patience"], value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
+    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
     timeout: Duration,
     /// Directory for runs that do not end as expected
     #[arg(long, value_name = "DIR", required = false, conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     pub(super) result: ResultOptions,
 }
@@ -43,10 +34,10 @@ impl SearchOptions {
     /// Returns the settings, and starts the time limit.
     pub(super) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
         Ok(Search {
-            seeds: self.execution.seeds_from(self.first_seed)?,
+            seeds: self.execution.seeds(),
             timeout: self.timeout,
             runs: reporter.home(&self.runs)?,
-            executor: self.execution.executor(self.tier)?,
+            executor: self.execution.executor(self.network_mode)?,
         })
     }
 }

@@ -34,23 +34,17 @@ pub(crate) struct ShrinkArguments {
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
     /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
-    #[arg(long, visible_alias = "budget", value_name = "DURATION", value_parser = budget)]
+    #[arg(long, value_name = "DURATION", value_parser = budget)]
     time_limit: Option<Duration>,
     /// Runs of each candidate; more than half must show the anomaly
-    #[arg(long, visible_alias = "tries", value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     times: u8,
     /// File for the resulting plan, saved whenever a smaller one is found; if omitted, `smallest.yaml` in the run directory
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -83,7 +77,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         deadline: begun + arguments.time_limit.unwrap_or(default_limit),
         scratch: trials::home(&out.with_file_name("shrinking")),
         out: out.clone(),
-        executor: Execution::default().executor(arguments.tier)?,
+        executor: Execution::default().executor(arguments.network_mode)?,
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), signature: None };
     let smallest = how.carry_out(plan, &directory, wanted, &print_error);
@@ -96,7 +90,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     say(&format!("Fails   in {rate}"))?;
     say(&format!("Plan    {}", out.display()))?;
     let repeat =
-        format!("{} replay {}{}", command_name(), shell_word(&out), arguments.tier.words());
+        format!("{} replay {}{}", command_name(), shell_word(&out), arguments.network_mode.words());
     say(&format!("Repeat  {repeat}"))?;
     if let Some(bundle) = reproduction.working_directory() {
         say(&format!("        in {}", bundle.display()))?;

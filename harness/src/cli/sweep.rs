@@ -17,7 +17,6 @@ use super::execution::{Execution, conclude};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_line, print_error, say, style, text_file};
 use crate::cluster::network_mode::NetworkMode;
-use crate::plan::aliases::COLUMNS;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
 use crate::trials::sweep::{
@@ -81,21 +80,12 @@ enum BuiltIn {
 struct RunnerOptions {
     #[command(flatten)]
     execution: Execution,
-    /// First seed, if --seeds is a count [default: 1]
-    #[arg(long, value_name = "SEED")]
-    first_seed: Option<u64>,
     /// Directory for sweeps; each gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs/sweep", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
 }
 
 impl RunnerOptions {
@@ -103,9 +93,9 @@ impl RunnerOptions {
     fn prepare(&self, reporter: &mut Reporter) -> Result<Runner, Failure> {
         super::profile::warn_about_measurements();
         let runner = Runner {
-            seeds: self.execution.seeds_from(self.first_seed)?,
+            seeds: self.execution.seeds(),
             home: reporter.home(&self.runs)?,
-            executor: self.execution.executor(self.tier)?,
+            executor: self.execution.executor(self.network_mode)?,
             repeat: command_line(),
         };
         print_error(&format!("the runs are in {}", runner.home.display()));
@@ -156,7 +146,7 @@ fn run_cells(
 /// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
 fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
     for cell in &sweep.cells {
-        let title = format!("{}, {}", sweep.row_name(cell), COLUMNS.documented(&cell.fault));
+        let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
         reporter.add(Run {
             message: explain(cell),
             directory: Some(home.join(&cell.worst_run)),
@@ -192,7 +182,7 @@ fn read_file(file: &Path) -> Result<String> {
 
 /// Returns the properties that fail a cell. Weak configurations are there to violate the others.
 fn failures(cell: &Cell) -> impl Iterator<Item = &PropertyVerdict> {
-    cell.promises.iter().filter(|it| it.contradicts_theory() || it.verdict == Verdict::Unknown)
+    cell.properties.iter().filter(|it| it.contradicts_theory() || it.verdict == Verdict::Unknown)
 }
 
 fn verdict<'p>(failures: impl Iterator<Item = &'p PropertyVerdict>) -> Verdict {
@@ -202,7 +192,7 @@ fn verdict<'p>(failures: impl Iterator<Item = &'p PropertyVerdict>) -> Verdict {
 /// Says why a cell fails.
 fn explain(cell: &Cell) -> String {
     let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
-    let properties = cell.promises.iter().filter_map(|property| {
+    let properties = cell.properties.iter().filter_map(|property| {
         let result = match property.verdict {
             Verdict::Invalid if property.is_guaranteed() => {
                 "violated, although theory guarantees it"

@@ -5,7 +5,6 @@ use sandbox::clock::find_program;
 
 use super::{Failure, say};
 use crate::faults;
-use crate::plan::aliases;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::targets::Target;
@@ -105,7 +104,7 @@ fn support_table() -> String {
         }));
     }
     for fault in faults::registry::all() {
-        rows.push(row(format!("fault `{}`", aliases::FAULTS.documented(fault.name)), &|target| {
+        rows.push(row(format!("fault `{}`", fault.name), &|target| {
             fault.requires.iter().all(|it| target.supports(*it))
         }));
     }

@@ -1,9 +1,9 @@
-//! The tier of a run: how nodes are isolated, by network namespaces or by relays on loopback.
+//! The network mode of a run: how nodes are isolated, by network namespaces or by relays on loopback.
 //!
-//! Suites and plans are the same on both tiers. Relays model a network less accurately
+//! Suites and plans are the same on both network modes. Relays model a network less accurately
 //! ([`sandbox::network::relays`] lists the differences), so namespaces are used wherever
 //! they work. That is tried, not guessed, and in a child process: a process that was refused
-//! halfway could use neither tier.
+//! halfway could use neither network_mode.
 
 use std::collections::BTreeMap;
 
@@ -27,11 +27,11 @@ pub enum NetworkMode {
     Relays,
 }
 
-/// The tier on which a run takes place.
+/// The network mode on which a run takes place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnteredNetwork {
-    /// Name of the tier in reports.
-    pub tier: String,
+    /// Name of the network mode in reports.
+    pub network_mode: String,
     /// Why relays are used instead of namespaces, unless the user asked for relays.
     pub wanting: Option<String>,
 }
@@ -47,12 +47,12 @@ impl EnteredNetwork {
     ) -> Result<EnteredNetwork> {
         hosts::turn::take(hosts, waiting)?;
         isolation::stay_outside()?;
-        Ok(EnteredNetwork { tier: "hosts".to_owned(), wanting: None })
+        Ok(EnteredNetwork { network_mode: "hosts".to_owned(), wanting: None })
     }
 }
 
 impl NetworkMode {
-    /// Enters the tier. Returns in the process that becomes the harness.
+    /// Enters the network mode. Returns in the process that becomes the harness.
     ///
     /// *Requires*: a single-threaded process. After an error the process must exit, see
     /// [`isolation::enter`].
@@ -67,7 +67,7 @@ impl NetworkMode {
         }
         let inside = isolation::enter()
             .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
-        Ok(EnteredNetwork { tier: inside.tier, wanting })
+        Ok(EnteredNetwork { network_mode: inside.network_mode, wanting })
     }
 
     /// Returns the option for the command line that repeats a run, or an empty string if none is
@@ -83,5 +83,5 @@ impl NetworkMode {
 
 fn on_relays(wanting: Option<String>) -> Result<EnteredNetwork> {
     isolation::stay_outside()?;
-    Ok(EnteredNetwork { tier: ON_RELAYS.to_owned(), wanting })
+    Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), wanting })
 }

@@ -1,7 +1,5 @@
 //! Queries the state of one node through its target, also from background tasks.
 
-use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,11 +9,9 @@ use results::events::Journal;
 use workloads::{BoxFuture, Leadership};
 
 use crate::cluster::life_cycle::AfterStart;
-use crate::cluster::machine::Machine;
-use crate::plan::suite::{Places, Timeouts};
+use crate::plan::targets::NodeContext;
 use crate::plan::targets::interface::{ReplicaState, Status, Target};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
-use crate::plan::targets::{NodeContext, NodeGroup};
 
 /// A node and its target.
 #[derive(Clone)]
@@ -31,37 +27,6 @@ pub(crate) struct Probe {
 }
 
 impl Probe {
-    /// Returns the probe of a local node of which only the address is known.
-    #[cfg(test)]
-    pub(crate) fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
-        let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
-        let (name, nodes) = (address.to_string(), Vec::new());
-        let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
-        let groups = [NodeGroup::new("", std::slice::from_ref(&name))].into();
-        let node = NodeContext {
-            name,
-            address,
-            home,
-            data,
-            nodes,
-            support_nodes: Vec::new(),
-            local_home,
-            schism,
-            groups,
-            datacentres: Places::new(),
-            timeouts,
-            machine,
-        };
-        Probe {
-            target,
-            node: Arc::new(node),
-            journal: Journal::default(),
-            is_stopping: Arc::default(),
-            after_start: AfterStart::default(),
-            health_timeout: Duration::ZERO,
-        }
-    }
-
     /// Returns an error unless the node serves clients.
     pub(crate) async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
@@ -141,5 +106,48 @@ impl Probe {
         let limit = command_timeout + timeout.max(self.request_timeout()) * 4;
         let result = tokio::time::timeout(limit, call).await;
         result.with_context(|| format!("no answer within {limit:?} (`timeouts.command`)"))?
+    }
+}
+
+#[cfg(test)]
+mod fakes {
+    use std::net::SocketAddr;
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::cluster::machine::Machine;
+    use crate::plan::suite::{Places, Timeouts};
+    use crate::plan::targets::NodeGroup;
+
+    impl Probe {
+        /// Returns the probe of a local node of which only the address is known.
+        pub(crate) fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
+            let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
+            let (name, nodes) = (address.to_string(), Vec::new());
+            let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
+            let groups = [NodeGroup::new("", std::slice::from_ref(&name))].into();
+            let node = NodeContext {
+                name,
+                address,
+                home,
+                data,
+                nodes,
+                support_nodes: Vec::new(),
+                local_home,
+                schism,
+                groups,
+                datacentres: Places::new(),
+                timeouts,
+                machine,
+            };
+            Probe {
+                target,
+                node: Arc::new(node),
+                journal: Journal::default(),
+                is_stopping: Arc::default(),
+                after_start: AfterStart::default(),
+                health_timeout: Duration::ZERO,
+            }
+        }
     }
 }

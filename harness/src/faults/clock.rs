@@ -68,7 +68,7 @@ impl Fault for Clock {
     };
     const TAGS: &[Tag] = &[Tag::SkewsClock];
     const OFFERS: &[Offer] = &[(
-        "wrong clock",
+        "clock skew",
         4,
         "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
     )];

@@ -23,8 +23,7 @@ fault_options! {
         /// How the file is corrupted; default: bit-flip. A truncated log looks like one whose last write was torn,
         /// so acknowledged writes may be lost.
         #[serde(default, skip_serializing_if = "is_usual")]
-        #[serde(rename(deserialize = "mode"), alias = "decay")]
-        pub decay: Decay,
+        pub mode: Decay,
     }
 }
 
@@ -39,13 +38,12 @@ pub struct CorruptionAct {
     pub files: String,
     /// How the file is damaged.
     #[serde(default, skip_serializing_if = "is_usual")]
-    #[serde(rename(deserialize = "mode"), alias = "decay")]
-    pub decay: Decay,
+    pub mode: Decay,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
-fn is_usual(decay: &Decay) -> bool {
-    *decay == Decay::default()
+fn is_usual(mode: &Decay) -> bool {
+    *mode == Decay::default()
 }
 
 affects!(CorruptionAct.node);
@@ -63,7 +61,7 @@ impl Fault for Corruption {
     type Act = CorruptionAct;
 
     const MANUAL: Manual = Manual {
-        kind: "damage",
+        kind: "corruption",
         what: "A data file is corrupted while its node is down, by a bit flip or truncation. \
             The node is restarted, and may refuse to start. When the fault ends its disk is \
             replaced, as after a wipe.",
@@ -72,7 +70,8 @@ impl Fault for Corruption {
     };
     const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles];
-    const OFFERS: &[Offer] = &[("damaged table", 4, "files: table, every: 600ms, lasting: 600ms")];
+    const OFFERS: &[Offer] =
+        &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")];
 
     /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
     fn validate(_: &CorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
@@ -82,7 +81,7 @@ impl Fault for Corruption {
     fn draw(spec: &CorruptionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let victims = spec.process().victims(scene, rng).into_iter();
         let rot = |node| {
-            Act::Corruption(CorruptionAct { node, files: spec.files.clone(), decay: spec.decay })
+            Act::Corruption(CorruptionAct { node, files: spec.files.clone(), mode: spec.mode })
         };
         victims.map(|node| scene.whole(rot(node))).collect()
     }
@@ -106,11 +105,11 @@ impl FaultAction for Corruption {
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
         if self.owns_kill {
-            let CorruptionAct { node, files, decay } = &self.rot;
+            let CorruptionAct { node, files, mode } = &self.rot;
             let pattern =
                 if files.contains(['*', '?']) { files.clone() } else { format!("{files}*") };
             let damage =
-                cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*decay).into(), false)?;
+                cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*mode).into(), false)?;
             self.is_damaged = damage.is_some();
             cx.evidence.set_effective(self.is_damaged);
             if !self.is_damaged {

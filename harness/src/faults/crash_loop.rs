@@ -24,7 +24,7 @@ impl Fault for CrashLoop {
     type Act = String;
 
     const MANUAL: Manual = Manual {
-        kind: "storm",
+        kind: "crash-loop",
         what: "A node is killed and restarted again and again. It lives for 50, 100, 50, 200, 50, 100, \
             50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
         evidence: "how often it was killed",

@@ -18,8 +18,7 @@ fault_options! {
     pub struct DiskSpec {
         /// The fraction of writes or fsyncs that fail with EIO, or ENOSPC for all writes, or the delay of each
         /// fsync.
-        #[serde(rename(deserialize = "error"), alias = "trouble")]
-        pub trouble: DiskError,
+        pub error: DiskError,
         /// Whether the node loses power at the end, while fsyncs are still slow; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub power_loss: bool,
@@ -46,7 +45,7 @@ pub enum DiskError {
 
 impl DiskError {
     /// Returns why the parameter is invalid.
-    fn error(self) -> Option<&'static str> {
+    fn problem(self) -> Option<&'static str> {
         match self {
             DiskError::FailingWrites(share) | DiskError::FailingSyncs(share) => (!(share > 0.0
                 && share <= 1.0))
@@ -75,8 +74,7 @@ pub struct BadDisk {
     /// Name of the node.
     pub node: String,
     /// The kind of disk fault.
-    #[serde(rename(deserialize = "error"), alias = "trouble")]
-    pub trouble: DiskError,
+    pub error: DiskError,
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power_loss: bool,
@@ -85,7 +83,7 @@ pub struct BadDisk {
 impl std::fmt::Display for BadDisk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let end = if self.power_loss { ", until a power loss" } else { "" };
-        write!(f, "{}: {}{end}", self.node, self.trouble)
+        write!(f, "{}: {}{end}", self.node, self.error)
     }
 }
 
@@ -124,15 +122,15 @@ impl Fault for Disk {
     ];
 
     fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
-        let trouble = [at, &["trouble".into()]].concat();
-        if let Some(why) = spec.trouble.error() {
-            return Err(ValidationError::at(&trouble, why));
+        let error = [at, &["error".into()]].concat();
+        if let Some(why) = spec.error.problem() {
+            return Err(ValidationError::at(&error, why));
         }
-        if let DiskError::SlowSyncs(longer) = spec.trouble
+        if let DiskError::SlowSyncs(longer) = spec.error
             && longer > spec.lasting
         {
             return Err(ValidationError::at(
-                &trouble,
+                &error,
                 "an fsync would take longer than the fault lasts",
             ));
         }
@@ -140,9 +138,9 @@ impl Fault for Disk {
     }
 
     fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let DiskSpec { trouble, power_loss, .. } = *spec;
+        let DiskSpec { error, power_loss, .. } = *spec;
         let victims = spec.process().victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, trouble, power_loss }))).collect()
+        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, error, power_loss }))).collect()
     }
 
     fn describe(act: &BadDisk) -> String {
@@ -166,7 +164,7 @@ impl Disk {
 impl FaultAction for Disk {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.before = self.hits(&mut cx)?;
-        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders(self.what.trouble))
+        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders(self.what.error))
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
@@ -184,9 +182,9 @@ impl FaultAction for Disk {
         cx.evidence.note("operations that failed", failed);
         cx.evidence.note("syncs that were slow", slow);
         if failed + slow == 0 {
-            let trouble = self.what.trouble;
+            let error = self.what.error;
             cx.evidence.note_unchecked(&format!(
-                "a disk fault ({trouble}) affected no operation in the server's data directory"
+                "a disk fault ({error}) affected no operation in the server's data directory"
             ));
         }
         if failed > 0 && exits.is_none() {
@@ -204,10 +202,10 @@ impl FaultAction for Disk {
     }
 }
 
-/// Returns the orders that cause this trouble.
-fn orders(trouble: DiskError) -> Orders {
+/// Returns the orders that cause this error.
+fn orders(error: DiskError) -> Orders {
     let sound = Orders::default();
-    match trouble {
+    match error {
         DiskError::FailingWrites(failing_writes) => Orders { failing_writes, ..sound },
         DiskError::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..sound },
         DiskError::Full => Orders { full: 1.0, ..sound },

@@ -10,7 +10,6 @@ use serde_json::json;
 use super::on_disk::OnDisk;
 use super::prelude::*;
 use super::registry::{self, Registered, dispatch};
-use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::BoundSpec;
 use crate::plan::fault::Pace;
@@ -210,11 +209,7 @@ fn check_support(name: &str, suite: &Suite, at: &[Step]) -> Result<(), Validatio
     let missing =
         |fault: &Registered| fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it));
     let Some(capability) = registry::named(name).and_then(missing) else { return Ok(()) };
-    let supported = registry::all()
-        .filter(|it| missing(it).is_none())
-        .map(|it| aliases::FAULTS.documented(it.name))
-        .join(", ");
-    let name = aliases::FAULTS.documented(name);
+    let supported = registry::all().filter(|it| missing(it).is_none()).map(|it| it.name).join(", ");
     Err(ValidationError::at(at, format!("`{name}` {}", lacks(suite, capability)))
         .help(format!("this target supports: {supported}")))
 }
@@ -272,7 +267,7 @@ impl Visitor<'_> for FaultName {
 
     fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
         registry::named(name).map(|fault| fault.name).ok_or_else(|| {
-            let known = registry::all().map(|it| aliases::FAULTS.documented(it.name)).join("`, `");
+            let known = registry::all().map(|it| it.name).join("`, `");
             E::custom(format!("unknown variant `{name}`, expected one of `{known}`"))
         })
     }

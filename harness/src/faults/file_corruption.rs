@@ -100,7 +100,7 @@ impl Fault for FileCorruption {
                 || fault.has(Tag::ChangesPlacement)
                 || fault.changes_members()
             {
-                let name = crate::plan::aliases::FAULTS.documented(fault.kind());
+                let name = fault.kind();
                 return Err(ValidationError::at(
                     at,
                     format!(

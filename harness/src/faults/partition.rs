@@ -93,10 +93,10 @@ impl Fault for Partition {
                          but in a target with roles, several named nodes or roles are split among themselves.";
     const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts];
     const OFFERS: &[Offer] = &[
-        ("cut in two", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
-        ("uneven cut", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
+        ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
+        ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
         ("bridge", 1, "shapes: [bridge, swizzle], every: 500ms, lasting: 1400ms"),
-        ("all links cut", 1, "shapes: [shatter], every: 900ms, lasting: 1s"),
+        ("all nodes isolated", 1, "shapes: [shatter], every: 900ms, lasting: 1s"),
     ];
 
     fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {

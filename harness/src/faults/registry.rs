@@ -9,7 +9,6 @@ use serde::de::VariantAccess;
 use self::data::*;
 use super::custom::{self, Custom};
 use super::definition::{Fault, Manual, Offer, Selects};
-use crate::plan::aliases;
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::{Impaired, ProcessSpec, Tag};
 use crate::plan::grudge::Grudge;
@@ -195,9 +194,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Registered> {
 }
 
 pub(crate) fn named(name: &str) -> Option<&'static Registered> {
-    // A custom fault takes precedence over an alias.
-    let find = |name| all().find(|fault| fault.name == name);
-    find(name).or_else(|| find(aliases::FAULTS.stored(name)))
+    all().find(|fault| fault.name == name)
 }
 
 /// Adds `fault` unless its name is taken. Returns the fault that has the name.

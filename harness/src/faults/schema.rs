@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use super::definition::{Manual, Selects};
 use super::registry::{self, FaultSpec, Registered};
-use crate::plan::aliases;
 
 /// A fault has exactly one of these keys.
 pub(super) const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
@@ -18,35 +17,15 @@ impl JsonSchema for FaultSpec {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let faults: Value = registry::all()
-            .map(|it| (aliases::FAULTS.documented(it.name), options(it, generator)))
-            .collect();
-        let mut schema = json!({
+        let faults: Value = registry::all().map(|it| (it.name, options(it, generator))).collect();
+        let schema = json!({
             "type": "object",
             "minProperties": 1,
             "maxProperties": 1,
             "properties": faults,
             "additionalProperties": false,
         });
-        accept_stored_names(&mut schema, &aliases::FAULTS);
         schema.try_into().expect("an object is a schema")
-    }
-}
-
-/// Accepts the stored name of each key as well. It is a pattern, so that editors do not suggest it.
-fn accept_stored_names(schema: &mut Value, aliases: &aliases::Aliases) {
-    for (name, value) in schema["properties"].as_object().cloned().unwrap_or_default() {
-        let stored = aliases.stored(&name);
-        if stored == name {
-            continue;
-        }
-        schema["patternProperties"][format!("^{stored}$")] = value;
-        if let Some(Value::Array(required)) = schema.get_mut("required")
-            && let Some(index) = required.iter().position(|it| *it == name)
-        {
-            required.remove(index);
-            schema["anyOf"] = json!([{ "required": [name] }, { "required": [stored] }]);
-        }
     }
 }
 
@@ -67,9 +46,6 @@ pub(super) fn options(fault: &Registered, generator: &mut SchemaGenerator) -> Va
     if let Selects::Nothing(_) = fault.selects {
         keys["nodes"] =
             json!({ "const": [], "description": "This fault selects its nodes itself." });
-    }
-    if fault.custom.is_none() {
-        accept_stored_names(&mut schema, &aliases::FAULT_KEYS);
     }
     schema
 }

@@ -90,7 +90,8 @@ fn refusal(fault: &str, selector: &str, at_once: &str) -> Option<&'static str> {
         "join" | "leave" | "remove" | "replace" | "reweigh" if at_once != "one" => {
             "one change at a time"
         }
-        "wipe" | "foreign-disk" | "leftover-node" | "damage" | "rollback" | "file-corruption"
+        "wipe" | "foreign-disk" | "leftover-node" | "corruption" | "rollback"
+        | "file-corruption"
             if at_once != "one" =>
         {
             "two lost disks"

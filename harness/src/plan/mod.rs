@@ -5,7 +5,6 @@
 //! file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
-pub(crate) mod aliases;
 pub(crate) mod bench;
 pub mod configuration;
 pub mod fault;
@@ -47,6 +46,8 @@ use crate::plan::suite::{Placement, Suite, SuiteError, without_mark};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Plan {
+    /// The version of the file format.
+    pub(crate) format: Format,
     /// Random seed; with the suite it determines the whole plan.
     pub seed: u64,
     /// The suite that was asked for.
@@ -66,6 +67,27 @@ pub struct Plan {
     /// How many copies of the script run at the same time, each on keys of its own.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub copies: u32,
+    /// Why a replay may differ from the recorded run.
+    #[serde(skip)]
+    pub(crate) replay_note: Option<&'static str>,
+}
+
+/// The number [`Plan::FORMAT`] in a file.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(try_from = "u64")]
+pub(crate) struct Format(u64);
+
+impl TryFrom<u64> for Format {
+    type Error = String;
+
+    fn try_from(format: u64) -> Result<Format, String> {
+        let newest = Plan::FORMAT;
+        (format == newest).then_some(Format(format)).ok_or_else(|| {
+            format!(
+                "the plan has format {format}, and this schism writes format {newest}: upgrade it"
+            )
+        })
+    }
 }
 
 fn one() -> u32 {
@@ -91,6 +113,8 @@ pub struct PlannedClient {
 }
 
 impl Plan {
+    /// The version of the file format.
+    pub(crate) const FORMAT: u64 = 2;
     /// The size of the largest file. A script has a few lines for each operation.
     pub(crate) const BYTES_MAX: usize = 64 << 20;
 
@@ -118,12 +142,31 @@ impl Plan {
         if is_external || faults.iter().any(|it| it.act.has(Tag::InterceptsDisk)) {
             suite.cluster.resolve_power_loss();
         }
-        Plan { seed, suite, clients, unplaced, faults, script: Vec::new(), copies: 1 }
+        Plan {
+            format: Format(Plan::FORMAT),
+            seed,
+            suite,
+            clients,
+            unplaced,
+            faults,
+            script: Vec::new(),
+            copies: 1,
+            replay_note: None,
+        }
     }
 
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = &*references::resolve(without_mark(text), Plan::BYTES_MAX);
+        Plan::parse_resolved(name, text).or_else(|error| {
+            let migrated = crate::migration::plan::migrate(text).ok_or(error)?;
+            let mut plan = Plan::parse_resolved(name, &migrated.text)?;
+            migrated.complete(&mut plan);
+            Ok(plan)
+        })
+    }
+
+    fn parse_resolved(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
@@ -141,11 +184,7 @@ impl Plan {
     pub fn left_out(&self) -> Vec<String> {
         let named =
             self.unplaced.iter().filter_map(|&entry| Some((entry, self.suite.faults.get(entry)?)));
-        named
-            .map(|(entry, fault)| {
-                format!("{} (faults[{entry}])", aliases::FAULTS.documented(fault.kind()))
-            })
-            .collect()
+        named.map(|(entry, fault)| format!("{} (faults[{entry}])", fault.kind())).collect()
     }
 
     /// Returns whether links may be cut: by a fault, to fence a primary, or for isolated reads.
@@ -158,7 +197,7 @@ impl Plan {
     pub fn headline(&self) -> String {
         let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
         for fault in &self.faults {
-            *kinds.entry(aliases::FAULTS.documented(fault.act.kind())).or_default() += 1;
+            *kinds.entry(fault.act.kind()).or_default() += 1;
         }
         let faults = match kinds.len() {
             0 => "no faults".to_owned(),

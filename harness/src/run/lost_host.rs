@@ -97,7 +97,7 @@ mod tests {
 {"time":2000000000,"process":1,"type":"invoke","f":"read","key":"register:0","value":null,"node":"n2"}
 {"time":2100000000,"process":1,"type":"ok","f":"read","key":"register:0","value":null,"node":"n2"}
 {"time":5000000000,"process":"nemesis","type":"info","f":"crash","value":{"node":"n3","status":"SIGTERM"}}
-{"time":8000000000,"process":"nemesis","type":"info","f":"quiesce","value":{"at rest":false}}
+{"time":8000000000,"process":"nemesis","type":"info","f":"quiesce","value":{"quiescent":false}}
 {"time":9000000000,"process":"nemesis","type":"info","f":"starved","value":{}}
 "#;
 

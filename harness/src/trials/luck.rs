@@ -34,8 +34,7 @@ pub(crate) struct Passes {
 impl fmt::Display for Passes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = self.count;
-        let passes =
-            format!("{count} {}", checker::display_name::pluralize("valid run", count as u64));
+        let passes = format!("{count} {}", checker::pluralize("valid run", count as u64));
         let Some(BugRate { shown, runs }) = self.rate else {
             let bound = ((1.0 - RISK.powf(1.0 / count as f64)) * 100.0).ceil();
             return write!(

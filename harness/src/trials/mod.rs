@@ -36,7 +36,7 @@ pub(crate) fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
     write().with_context(|| format!("failed to write {}", path.display()))
 }
 
-fn read_plan(path: &Path) -> Result<Plan> {
+pub(crate) fn read_plan(path: &Path) -> Result<Plan> {
     let name = path.display().to_string();
     let text = fs::read_to_string(path).with_context(|| format!("failed to read {name}"))?;
     Ok(Plan::parse(&name, &text)?)

@@ -27,11 +27,6 @@ impl Seeds {
         self.last.wrapping_sub(self.first).saturating_add(1)
     }
 
-    /// Returns as many seeds from `first` on, or `None` for a range that has its own start. They may wrap around.
-    pub(crate) fn starting_at(self, first: u64) -> Option<Seeds> {
-        (self.first == 1).then(|| Seeds::counted(first, self.count()))
-    }
-
     pub(crate) fn iter(self) -> impl Iterator<Item = u64> + Clone {
         (0..self.count()).map(move |offset| self.first.wrapping_add(offset))
     }

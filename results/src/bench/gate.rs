@@ -27,7 +27,7 @@ use crate::text::table::Table;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Gate {
-    /// Version of the format: 1.
+    /// Version of the format: 2.
     pub format: u32,
     /// Suite, first seed and settings.
     pub run: RunInfo,
@@ -83,7 +83,7 @@ impl Gate {
     pub fn new(run: RunInfo, rounds: usize, checks: Vec<Check>) -> Gate {
         let verdict = checks.iter().map(|it| it.verdict).max().unwrap_or(Verdict::Valid);
         Gate {
-            format: 1,
+            format: 2,
             run,
             verdict,
             rounds,

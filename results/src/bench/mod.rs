@@ -129,7 +129,7 @@ pub struct Troubles {
 
 impl Bench {
     /// The version of `bench.json` that this release writes.
-    pub const FORMAT: u32 = 1;
+    pub const FORMAT: u32 = 2;
     /// Name of the file with this structure.
     pub const FILE: &str = "bench.json";
 

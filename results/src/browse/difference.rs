@@ -16,7 +16,7 @@ pub struct Difference<'a> {
     /// The result of `schism compare`, or why it has none.
     pub headline: String,
     /// Each promise that one of them broke, and what became of it before and after.
-    pub promises: Vec<[String; 3]>,
+    pub properties: Vec<[String; 3]>,
     /// Each figure, its value before and after, and their ratio.
     pub figures: Vec<[String; 4]>,
     /// Each key in which their suites differ, and its value before and after. `None` if a plan cannot be read.
@@ -39,7 +39,7 @@ impl Difference<'_> {
         let swapped = query_of([("before", &*self.runs[1].path), ("after", &*self.runs[0].path)]);
         let settings = self.settings.as_deref().unwrap_or_default();
         let tables = [
-            ("Violated properties", table(["Property", "Before", "After"], &self.promises)),
+            ("Violated properties", table(["Property", "Before", "After"], &self.properties)),
             ("Figures", table(["Figure", "Before", "After", "Ratio"], &self.figures)),
             ("Suites", table(["Key", "Before", "After"], settings)),
         ];

@@ -5,7 +5,6 @@ use jiff::Timestamp;
 
 use crate::run::command::CommandResult;
 use crate::run::summary::{Counts, Summary};
-use crate::text::display_name;
 
 /// The verdict of a run, or why it has none. Ordered by how much attention it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,8 +84,7 @@ impl ListedRun {
 
     /// Creates the entry of a run from its summary.
     pub fn judged(path: &str, summary: &Summary) -> ListedRun {
-        let mut kinds: Vec<String> =
-            summary.faults.iter().map(|it| display_name::fault(&it.kind).to_owned()).collect();
+        let mut kinds: Vec<String> = summary.faults.iter().map(|it| it.kind.clone()).collect();
         kinds.sort();
         kinds.dedup();
         let figures = Figures {
@@ -121,7 +119,7 @@ impl ListedRun {
 
     /// Returns the display names of its anomalies.
     pub(super) fn anomaly_names(&self) -> String {
-        self.anomalies.iter().map(|it| display_name::anomaly(it)).collect::<Vec<_>>().join(", ")
+        self.anomalies.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
     }
 
     /// Returns the kinds of its faults.

@@ -6,7 +6,7 @@ use super::frame::{Bar, Panel, Run, Strip, tooltip};
 use crate::events::{Span, Track};
 use crate::faults::evidence::Evidence;
 use crate::faults::kind_class;
-use crate::text::{display_name, wording};
+use crate::text::wording;
 
 /// Draws a lane for each of `nodes`, and for each other node that a fault names. Of `spans`, it shows who led.
 pub(super) fn panel(nodes: &[String], spans: &[Span], run: Run<'_>) -> Panel {
@@ -23,8 +23,8 @@ pub(super) fn panel(nodes: &[String], spans: &[Span], run: Run<'_>) -> Panel {
     }
     let mut legend = Vec::new();
     for fault in run.faults.iter().filter(|it| run.period_of(it).is_some()) {
-        let suffix = if fault.bit { "" } else { " without evidence" };
-        let entry = (class_of(fault), format!("{}{suffix}", display_name::fault(&fault.kind)));
+        let suffix = if fault.took_effect { "" } else { " without evidence" };
+        let entry = (class_of(fault), format!("{}{suffix}", fault.kind));
         if !legend.contains(&entry) {
             legend.push(entry);
         }
@@ -66,5 +66,9 @@ fn leader_row(node: &str, spans: &[Span], run: Run<'_>) -> Option<Vec<Bar>> {
 }
 
 fn class_of(fault: &FaultWindow) -> String {
-    format!("fault {}{}", kind_class(&fault.kind), if fault.bit { "" } else { " ineffective" })
+    format!(
+        "fault {}{}",
+        kind_class(&fault.kind),
+        if fault.took_effect { "" } else { " ineffective" }
+    )
 }

@@ -12,7 +12,6 @@ use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, WIDTH};
 use crate::counterexample::witness::{Layout, Row};
 use crate::faults::windows::in_force;
-use crate::text::display_name;
 use crate::text::quantity;
 use crate::text::transaction;
 use crate::text::wording;
@@ -200,12 +199,7 @@ fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {
             continue;
         }
         let (left, right) = (warp.at(begin), warp.at(end));
-        let told = format!(
-            "fault {}, {}: {}",
-            fault.name(),
-            display_name::fault(&fault.kind),
-            fault.description
-        );
+        let told = format!("fault {}, {}: {}", fault.name(), fault.kind, fault.description);
         let band = Rect { x: left, y: TOP - 4.0, width: right - left, height: height + 4.0 };
         svg.rect("band", band, Some(&told));
         let words = wording::fault_title(fault);

@@ -5,8 +5,8 @@ use itertools::Itertools as _;
 
 use super::anomalies::{self, ON_A_TERMINAL, Selection};
 use super::context::KeyContext;
+use crate::text::quantity;
 use crate::text::wording::{anomaly, description, enumerate};
-use crate::text::{display_name, quantity};
 
 /// Largest number of anomalies that the first sentence of a report names.
 const NAMES_SHOWN: usize = 3;
@@ -55,12 +55,7 @@ fn broken(findings: &[Finding], faults: &[FaultWindow]) -> Option<String> {
 /// Returns the explanation of an anomaly, with the faults that were active when its last operation began.
 pub(crate) fn because(anomaly: &Anomaly, faults: &[FaultWindow]) -> String {
     let named = |fault: &FaultWindow| {
-        format!(
-            "fault {} ({} {})",
-            fault.name(),
-            display_name::fault(&fault.kind),
-            description(fault)
-        )
+        format!("fault {} ({} {})", fault.name(), fault.kind, description(fault))
     };
     let named: Vec<_> = anomalies::in_force(anomaly, faults).map(named).collect();
     match &named[..] {

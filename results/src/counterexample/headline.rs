@@ -6,11 +6,11 @@
 use checker::{Anomaly, Function, Operation, Value};
 
 use super::context::MISSED_UPDATES;
-use crate::text::{display_name, printable, quantity, wording};
+use crate::text::{printable, quantity, wording};
 
 /// Says what went wrong.
 pub(crate) fn headline(anomaly: &Anomaly) -> String {
-    let name = display_name::anomaly(&anomaly.name);
+    let name = anomaly.name.as_str();
     missed_update(anomaly)
         .or_else(|| anomaly.kind().map(|it| it.meaning().to_owned()))
         .unwrap_or_else(|| format!("A checker reported the violation “{}”.", printable::name(name)))

@@ -39,7 +39,7 @@ use crate::faults::evidence::Evidence;
 use crate::faults::kind_class;
 use crate::faults::windows::true_end;
 use crate::text::plain::shorten;
-use crate::text::{display_name, quantity};
+use crate::text::quantity;
 
 const SECOND: i64 = 1_000_000_000;
 /// How much of all logs is read to learn which lines are usual, and for the excerpt of a counterexample.
@@ -290,7 +290,7 @@ fn sort(events: &mut [Event]) {
 }
 
 fn fault_name(fault: &FaultWindow) -> String {
-    format!("{} {}", display_name::fault(&fault.kind), fault.description)
+    format!("{} {}", fault.kind, fault.description)
 }
 
 /// Formats a time as seconds.

@@ -5,7 +5,6 @@ use checker::Verdict;
 use itertools::Itertools as _;
 
 use super::Exploration;
-use crate::text::display_name;
 
 #[derive(Template)]
 #[template(path = "explore.html")]
@@ -22,14 +21,10 @@ pub(super) fn html(it: &Exploration) -> askama::Result<String> {
     let shaded = |runs: u64| (runs, (60.0 * (runs as f64).ln_1p() / (most as f64).ln_1p()) as u32);
     let overlaps = it.overlaps.iter().map(|(kind, row)| {
         let others = it.overlaps.keys().take_while(|other| *other <= kind);
-        (
-            display_name::fault(kind),
-            others.map(|other| shaded(row.get(other).copied().unwrap_or(0))).collect(),
-        )
+        (&**kind, others.map(|other| shaded(row.get(other).copied().unwrap_or(0))).collect())
     });
     let choices = it.choices.iter().map(|(name, options)| {
-        let options =
-            options.iter().map(|(option, &times)| (display_name::explored_option(option), times));
+        let options = options.iter().map(|(option, &times)| (&**option, times));
         (&**name, options.sorted_by_key(|(option, _)| option.parse::<u64>().ok()).collect())
     });
     let class = match it.verdict() {

@@ -24,6 +24,7 @@ pub type Counts = BTreeMap<String, BTreeMap<String, u64>>;
 
 /// The results of all calls of one exploration.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Exploration {
     /// What is explored.
     pub name: String,
@@ -84,7 +85,7 @@ pub struct Bug {
     pub runs: u64,
     /// The first run, relative to the exploration.
     pub directory: String,
-    /// The options of that run, such as its tier, which hold for its replays too. `None`: they were not recorded.
+    /// The options of that run, such as its network mode, which hold for its replays too. `None`: they were not recorded.
     #[serde(default)]
     pub options: Option<Vec<String>>,
     /// The command that shows it again.
@@ -224,7 +225,7 @@ impl Exploration {
 fn overlapping(faults: &[FaultWindow]) -> BTreeSet<(&str, &str)> {
     let spans = faults
         .iter()
-        .filter(|fault| fault.bit)
+        .filter(|fault| fault.took_effect)
         .filter_map(|it| Some((&*it.kind, it.begin?, it.recalled.or(it.end)?.max(it.begin?))));
     let pairs = spans.clone().cartesian_product(spans);
     pairs
@@ -248,7 +249,7 @@ mod tests {
         .map(|(kind, begin, recalled, bit)| {
             let fault = serde_json::json!({
                 "fault": 1, "kind": kind, "nodes": [], "description": "", "evidence": {},
-                "begin": begin, "recalled": recalled, "end": 9, "bit": bit,
+                "begin": begin, "recalled": recalled, "end": 9, "took_effect": bit,
             });
             serde_json::from_value(fault).unwrap()
         });

@@ -98,7 +98,7 @@ pub(super) mod tests {
                     );
                     ("crashes", "node crash", because)
                 }
-                None if *name == "lasting refusal" => ("recovery", *name, String::new()),
+                None if *name == "post-recovery outage" => ("recovery", *name, String::new()),
                 None => ("registers", *name, String::new()),
             };
             let anomaly = Anomaly {
@@ -125,8 +125,8 @@ pub(super) mod tests {
     fn a_failed_recovery_is_a_symptom_only_without_a_crash() {
         let checkers =
             |names| run(names).into_iter().map(|it| it.symptom.signature.checker).join(" ");
-        assert_eq!(checkers(&["lasting refusal"]), "recovery");
-        assert_eq!(checkers(&["lasting refusal", "crash: no room"]), "crashes");
+        assert_eq!(checkers(&["post-recovery outage"]), "recovery");
+        assert_eq!(checkers(&["post-recovery outage", "crash: no room"]), "crashes");
     }
 
     #[test]

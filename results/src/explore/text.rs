@@ -5,7 +5,6 @@ use itertools::Itertools as _;
 
 use super::{Bug, Exploration, Replays};
 use crate::Style;
-use crate::text::display_name;
 use crate::text::quantity::{count, counted, duration};
 
 impl Exploration {
@@ -66,7 +65,7 @@ impl Exploration {
         let [valid, failing, undecided] =
             [self.valid, self.failing_runs(), self.undecided_runs()].map(count);
         let (runs, marks) = (counted(self.runs(), "run"), self.coverage.headline());
-        let idle = self.faults_without_effect().map(|kind| display_name::fault(kind)).join(", ");
+        let idle = self.faults_without_effect().join(", ");
         let idle = if idle.is_empty() {
             idle
         } else {
@@ -85,7 +84,7 @@ impl Bug {
     }
 
     pub(super) fn anomaly_name(&self) -> &str {
-        display_name::anomaly(&self.anomaly)
+        self.anomaly.as_str()
     }
 
     pub(super) fn facts(&self) -> Vec<(&'static str, String)> {

@@ -11,7 +11,7 @@ pub(super) const OUTCOMES: [(&str, &str); 4] = [
 /// The key of each measurement in a history, with its clause, in the order of events. `{}` stands for the
 /// value, and `{noun}` for a count with that noun.
 pub(super) const PHRASES: &[(&str, &str)] = &[
-    ("called off", "the fault was cancelled: {}"),
+    ("cancelled", "the fault was cancelled: {}"),
     ("packets dropped", "the partition dropped {packet}"),
     ("packets", "the links carried {packet}"),
     ("packets lost", "{} got lost"),

@@ -10,10 +10,10 @@ pub(crate) fn kind_class(kind: &str) -> &'static str {
         "partition" | "client-partition" | "port-partition" | "impair" | "hold" | "reset" => {
             "partition"
         }
-        "kill" | "restart" | "storm" | "slow-start" | "power-loss" => "kill",
+        "kill" | "restart" | "crash-loop" | "slow-start" | "power-loss" => "kill",
         "pause" => "pause",
-        "wipe" | "foreign-disk" | "leftover-node" | "rollback" | "damage" | "disk" | "replace"
-        | "lose-datacentre" => "wipe",
+        "wipe" | "foreign-disk" | "leftover-node" | "rollback" | "corruption" | "disk"
+        | "replace" | "lose-datacentre" => "wipe",
         _ => "other",
     }
 }

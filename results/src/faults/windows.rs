@@ -43,7 +43,7 @@ pub(crate) fn true_end(fault: &FaultWindow) -> Option<u64> {
 /// Returns those of `faults` that have taken effect, and were active at `time`.
 pub(crate) fn active_at(time: u64, faults: &[FaultWindow]) -> impl Iterator<Item = &FaultWindow> {
     faults.iter().filter(move |fault| {
-        fault.bit
+        fault.took_effect
             && fault.begin.is_some_and(|begin| begin <= time)
             && true_end(fault).is_none_or(|end| time < end)
     })

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use checker::{Anomaly, AnomalyKind, Finding, display_name};
+use checker::{Anomaly, AnomalyKind, Finding};
 use regex_lite::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -160,8 +160,7 @@ impl KnownFailure {
 
     /// Whether it lists `anomaly`, which belongs to `finding`.
     pub(crate) fn matches(&self, finding: &Finding, anomaly: &Anomaly) -> bool {
-        let name = display_name::anomaly(&anomaly.name);
-        self.anomaly.iter().any(|it| display_name::anomaly(it) == name)
+        self.anomaly.contains(&anomaly.name)
             && self.keyspace.as_deref().is_none_or(|it| keyspace(finding, anomaly) == Some(it))
             && self.matches_message(&anomaly.because)
     }

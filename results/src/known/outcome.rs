@@ -8,6 +8,7 @@ use super::{KnownFailure, recheck};
 
 /// The result of comparing a run, a crash search or a whole job with its known failures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub struct KnownOutcome {
     /// The verdict on everything that is not listed. It ignores `required`.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{AnomalyKind, Finding, Verdict, display_name};
+use checker::{AnomalyKind, Finding, Verdict};
 use itertools::Itertools as _;
 
 use super::message::{constant_parts, is_identified_by_message};
@@ -26,7 +26,7 @@ pub fn suggest(findings: &[Finding]) -> Option<String> {
         for anomaly in &finding.anomalies {
             let has_message = is_identified_by_message(anomaly);
             let message = has_message.then(|| pattern(&anomaly.because));
-            let name = display_name::anomaly(&anomaly.name).to_owned();
+            let name = anomaly.name.clone();
             groups.entry((finding.keyspace.clone(), message)).or_default().insert(name);
         }
     }
@@ -34,7 +34,7 @@ pub fn suggest(findings: &[Finding]) -> Option<String> {
     let unknown = field("allow-unknown", unknown);
     let entries = groups.into_iter().take(LIST_MAX).map(|((keyspace, message), names)| {
         let warning =
-            if names.contains(AnomalyKind::StaleRead.id()) { STALE_READ_WARNING } else { "" };
+            if names.contains(AnomalyKind::StaleRead.name()) { STALE_READ_WARNING } else { "" };
         entry(&[
             field("anomaly", names),
             warning.to_owned(),

@@ -33,7 +33,6 @@ use crate::report::story::{Story, stories};
 use crate::run::load;
 use crate::run::phrases;
 use crate::run::summary::Summary;
-use crate::text::display_name;
 use crate::text::{quantity, wording};
 
 #[derive(Template)]
@@ -118,7 +117,7 @@ struct FaultView {
     begin: String,
     end: String,
     evidence: Evidence,
-    bit: bool,
+    took_effect: bool,
 }
 
 struct PhaseView {
@@ -176,7 +175,7 @@ fn facts(summary: &Summary) -> Vec<(&'static str, String)> {
     let run = &summary.run;
     vec![
         ("Seed", run.seed.to_string()),
-        ("Network", run.tier.clone()),
+        ("Network", run.network_mode.clone()),
         ("Nodes", run.nodes.join(" ")),
         ("Throughput", format!("{} ok/s", quantity::rate(summary.ok_per_second))),
         ("Duration", phrases::lasted(summary)),
@@ -243,14 +242,14 @@ fn fault_view(fault: &FaultWindow) -> FaultView {
     let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
     FaultView {
         name: fault.name(),
-        kind: display_name::fault(&fault.kind).to_owned(),
+        kind: fault.kind.clone(),
         class: kind_class(&fault.kind),
         description: wording::description(fault),
         nodes: fault.nodes.join(" "),
         begin: moment(fault.begin),
         end: moment(windows::true_end(fault)),
         evidence: Evidence::of(&fault.evidence),
-        bit: fault.bit,
+        took_effect: fault.took_effect,
     }
 }
 

@@ -32,7 +32,7 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
     let mut suite = TestSuite::new(run.suite.as_str());
     suite.set_time(Duration::from_millis(summary.duration_ms));
     suite.add_property(Property::new("seed", run.seed.to_string()));
-    suite.add_property(Property::new("tier", run.tier.as_str()));
+    suite.add_property(Property::new("network-mode", run.network_mode.as_str()));
     suite.add_property(Property::new("started", run.started.to_string()));
     suite.add_property(Property::new("repeat", run.repeat.as_str()));
     if let Some(exercised) = &summary.exercised {

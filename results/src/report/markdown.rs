@@ -20,7 +20,6 @@ use crate::report::operation_row::{OperationRow, fault_rows, operation_rows};
 use crate::report::scope::Scope;
 use crate::run::load;
 use crate::run::summary::Summary;
-use crate::text::display_name;
 use crate::text::markdown::escape;
 use crate::text::{printable, quantity, wording};
 
@@ -82,7 +81,7 @@ fn head(summary: &Summary, scope: &Scope<'_>) -> String {
     let run = &summary.run;
     let lines = [
         format!("seed {}", run.seed),
-        format!("{} on {}", quantity::counted(run.nodes.len() as u64, "node"), run.tier),
+        format!("{} on {}", quantity::counted(run.nodes.len() as u64, "node"), run.network_mode),
         scope.operations.clone(),
         wording::faults(&summary.faults),
     ];
@@ -165,16 +164,12 @@ fn faults(faults: &[FaultWindow]) -> String {
         let moment = |at: Option<u64>| at.map_or_else(|| "–".to_owned(), quantity::seconds);
         let cells = [
             escape(&fault.name()),
-            escape(&format!(
-                "{}: {}",
-                display_name::fault(&fault.kind),
-                wording::description(fault)
-            )),
+            escape(&format!("{}: {}", fault.kind, wording::description(fault))),
             escape(&fault.nodes.join(" ")),
             moment(fault.begin),
             moment(windows::true_end(fault)),
             evidence(fault),
-            if fault.bit { "yes" } else { "**no**" }.to_owned(),
+            if fault.took_effect { "yes" } else { "**no**" }.to_owned(),
         ];
         writeln!(text, "| {} |", cells.join(" | ")).expect(IN_MEMORY);
     }

@@ -4,7 +4,6 @@
 use crate::latency::quantiles::Quantiles;
 use crate::run::summary::{FunctionSummary, Summary};
 use crate::run::under_faults::NONE;
-use crate::text::display_name;
 use crate::text::quantity;
 
 /// A row of a table of operations.
@@ -62,11 +61,7 @@ pub(crate) fn fault_rows(summary: &Summary) -> Vec<OperationRow> {
             it.under_faults.iter().partition(|(kind, _)| *kind == NONE);
         let named = none.into_iter().chain(faults);
         named.map(move |(kind, it)| {
-            let during = if kind == NONE {
-                "without faults"
-            } else {
-                &format!("during {}", display_name::fault(kind))
-            };
+            let during = if kind == NONE { "without faults" } else { &format!("during {}", kind) };
             OperationRow::of(format!("{workload} {during}"), it)
         })
     });

@@ -8,7 +8,7 @@ use crate::run::phrases;
 use crate::run::summary::{Counts, Summary};
 use crate::snapshot::normalized::is_passed_self_check;
 use crate::text::quantity::{count, counted};
-use crate::text::{display_name, printable, wording};
+use crate::text::{printable, wording};
 
 /// Checkers that accept a stale read.
 #[rustfmt::skip]
@@ -122,7 +122,7 @@ fn unchecked_reads(summary: &Summary, findings: &[Finding]) -> Vec<String> {
 fn other_faults(summary: &Summary) -> String {
     // A scenario only encloses the faults that it starts.
     let faults = summary.faults.iter().filter(|it| it.begin.is_some() && it.kind != "scenario");
-    let mut kinds: Vec<String> = faults.map(|it| display_name::fault(&it.kind).into()).collect();
+    let mut kinds: Vec<String> = faults.map(|it| it.kind.clone()).collect();
     kinds.sort();
     kinds.dedup();
     if kinds.is_empty() {

@@ -166,8 +166,7 @@ fn shrink(summary: &Summary, report_path: &Path) -> Option<String> {
     let run = [" run ", " replay "].iter().filter_map(|word| repeat.rfind(word)).max();
     let program = &repeat[..session.or(run)?];
     let words = shlex::split(repeat).unwrap_or_default();
-    let option =
-        words.windows(2).find(|pair| matches!(pair[0].as_str(), "--network-mode" | "--tier"));
+    let option = words.windows(2).find(|pair| pair[0] == "--network-mode");
     let mode = option.map_or_else(String::new, |pair| format!(" --network-mode {}", pair[1]));
     Some(format!("{program} shrink {}{mode}", crate::shell_word(report_path.parent()?)))
 }
@@ -258,7 +257,7 @@ pub fn remedies_text(reasons: impl IntoIterator<Item = Reason>, style: Style) ->
 fn numbers(summary: &Summary, style: Style) -> String {
     let run = &summary.run;
     let nodes = quantity::counted(run.nodes.len() as u64, "node");
-    let head = format!("{} · seed {} · {} · {nodes}", run.suite, run.seed, run.tier);
+    let head = format!("{} · seed {} · {} · {nodes}", run.suite, run.seed, run.network_mode);
     let operations = quantity::counted(summary.operations.total(), "operation");
     let body = format!(
         "{} · {operations}: {} · {}",

@@ -8,8 +8,6 @@ use checker::notes::{Fault, Limits, RunNote as _};
 use checker::{Event, FaultWindow, History};
 use itertools::Itertools as _;
 
-use crate::text::display_name;
-
 /// Returns the entries in the order of the history, without duplicates.
 pub(crate) fn list(history: &History) -> Vec<String> {
     let recorded = history.nemesis().iter().filter_map(entries).flatten();
@@ -27,9 +25,8 @@ fn entries(event: &Event) -> Option<Vec<String>> {
 fn ineffective_faults(history: &History) -> Vec<String> {
     let mut kinds = BTreeMap::<String, (usize, usize)>::new();
     for fault in history.faults() {
-        let (ineffective, all) =
-            kinds.entry(display_name::fault(&fault.kind).to_owned()).or_default();
-        *ineffective += usize::from(!fault.bit);
+        let (ineffective, all) = kinds.entry(fault.kind.clone()).or_default();
+        *ineffective += usize::from(!fault.took_effect);
         *all += 1;
     }
     let kinds = kinds.into_iter().filter(|(_, (ineffective, _))| *ineffective > 0);

@@ -8,13 +8,14 @@ use serde::{Deserialize, Serialize};
 /// The facts about a run that only the harness knows. They are stored in `summary.json`, so that every report can be
 /// rendered again from the run directory alone.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct RunInfo {
     /// Name of the suite.
     pub suite: String,
     /// Random seed.
     pub seed: u64,
     /// How the nodes were isolated, such as `namespaces (root)`.
-    pub tier: String,
+    pub network_mode: String,
     /// Wall-clock time at which the run began, in UTC. Times in the history are relative to it.
     pub started: Timestamp,
     /// The command that repeats the run.

@@ -104,6 +104,7 @@ pub struct PhaseSummary {
 
 /// The summary of a workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct WorkloadSummary {
     /// Operations by outcome.
     pub operations: Counts,

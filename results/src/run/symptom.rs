@@ -31,6 +31,7 @@ pub struct Symptom {
 
 /// A fault at the time of an anomaly.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub struct ActiveFault {
     /// Its number or label in the reports.

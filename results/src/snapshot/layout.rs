@@ -62,10 +62,10 @@ impl Datatype {
         };
         let name = anomaly.name.as_str();
         let is_counter = name.starts_with("counter ")
-            || name == AnomalyKind::ImpossibleSum.id()
+            || name == AnomalyKind::ImpossibleSum.name()
             || (has(Function::Add) || finding.checker == "eventual")
                 && reads().all(|it| matches!(it, Value::Int(_) | Value::Literal(_)));
-        let is_string = (has(Function::Append) || name == AnomalyKind::IncomparableReads.id())
+        let is_string = (has(Function::Append) || name == AnomalyKind::IncomparableReads.name())
             && reads().any(|it| matches!(it, Value::Text(_)));
         let is_list = has(Function::Append)
             || reads().any(|it| matches!(it, Value::Set(items) if !items.is_sorted()));

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::migration::original_anomaly_name;
 use checker::{Finding, Verdict};
 use serde::Serialize;
 
@@ -47,14 +48,17 @@ impl NormalizedFindings {
             let worst = checkers.entry(qualified_name(finding)).or_insert(Verdict::Valid);
             *worst = finding.verdict.max(*worst);
         }
-        let anomalies = findings.iter().flat_map(|it| &it.anomalies).map(|it| it.name.clone());
+        let anomalies = findings
+            .iter()
+            .flat_map(|it| &it.anomalies)
+            .map(|it| original_anomaly_name(&it.name).to_owned());
         NormalizedFindings { version: 1, verdict, checkers, anomalies: anomalies.collect() }
     }
 
     /// Keeps only these anomalies. On a live cluster, timing decides which others accompany them.
     #[must_use]
     pub fn only_anomalies(mut self, names: &[&str]) -> NormalizedFindings {
-        self.anomalies.retain(|name| names.contains(&name.as_str()));
+        self.anomalies.retain(|name| names.iter().any(|it| original_anomaly_name(it) == name));
         self
     }
 }
@@ -72,7 +76,7 @@ mod tests {
     #[test]
     fn version_1_has_only_identifiers_and_the_worst_verdict_of_each_checker() {
         let anomaly =
-            |key| json!({"name": "stale read", "key": key, "witness": [], "because": key});
+            |key| json!({"name": "stale read", "key": key, "counterexample": [], "because": key});
         let findings = json!([
             {"checker": "stale-reads", "keyspace": "a", "verdict": "invalid", "summary": "2 of 9",
              "anomalies": [anomaly("a:1"), anomaly("a:2")]},

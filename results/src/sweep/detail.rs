@@ -11,7 +11,7 @@ use crate::text::table::Table;
 pub(super) struct Detail<'s> {
     pub(super) index: usize,
     pub(super) cell: &'s Cell,
-    pub(super) promises: Table,
+    pub(super) properties: Table,
     pub(super) clients: Table,
     /// Staleness in versions and in time, as SVG. Empty if both would be flat at zero.
     pub(super) charts: Vec<String>,
@@ -24,7 +24,7 @@ impl<'s> Detail<'s> {
         Detail {
             index,
             cell,
-            promises: property_table(cell),
+            properties: property_table(cell),
             clients: cell.client_table(samples),
             charts: measured.map(charts).unwrap_or_default(),
             has_closed_form: measured.is_some_and(|it| !it.closed_form.is_empty()),
@@ -34,7 +34,7 @@ impl<'s> Detail<'s> {
 
 /// Returns the verdicts of a cell beside the predictions.
 pub(super) fn property_table(cell: &Cell) -> Table {
-    let rows = cell.promises.iter().map(|it| promise(it, cell.runs.len()));
+    let rows = cell.properties.iter().map(|it| promise(it, cell.runs.len()));
     table(&["Property", "Runs", "Theory"], &[], rows.collect())
 }
 

@@ -5,7 +5,6 @@ use itertools::Itertools as _;
 use super::latency::{Latency, LatencyRow, latency_table};
 use super::served::{ServedRow, ServedTable, Tile};
 use super::{Cell, Heading, PropertyVerdict, Samples, Share, Side, Sweep};
-use crate::text::display_name::sweep_fault;
 use crate::text::quantity::{count, counted, latency, microseconds, percent};
 use crate::text::table::Table;
 
@@ -42,7 +41,7 @@ impl Sweep {
             });
             [self.row_name(cell)].into_iter().chain(verdicts).collect()
         });
-        table(&[&[sweep_fault(&fault.name)][..], &labels].concat(), &[], rows.collect())
+        table(&[&[fault.name.as_str()][..], &labels].concat(), &[], rows.collect())
     }
 
     /// Returns the shares of reads and writes that each row answered at each place, before `fault` and during it.
@@ -57,7 +56,7 @@ impl Sweep {
             ServedRow { name, answered: shares.collect(), stale: cell.stale_reads() }
         });
         ServedTable {
-            caption: sweep_fault(&fault.name).to_owned(),
+            caption: fault.name.clone(),
             places: places.iter().map(ToString::to_string).collect(),
             rows: rows.collect(),
         }

@@ -42,6 +42,7 @@ use crate::text::quantity::percent;
 
 /// The content of `sweep.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Sweep {
     /// Version of the format: [`Sweep::FORMAT`].
     pub format: u32,
@@ -88,7 +89,7 @@ pub struct Cell {
     /// The run with the worst verdict, and among these the most anomalies.
     pub worst_run: String,
     /// The verdict on each promise.
-    pub promises: Vec<PropertyVerdict>,
+    pub properties: Vec<PropertyVerdict>,
     /// What each group of clients experienced, in the order of [`Side`].
     pub clients: Vec<Clients>,
     /// How far reads were behind during the fault. `None` if no read could be measured.
@@ -185,7 +186,7 @@ pub struct Staleness {
 
 impl Sweep {
     /// The version of `sweep.json` that this release writes.
-    pub const FORMAT: u32 = 1;
+    pub const FORMAT: u32 = 2;
     /// Name of the file with this structure.
     pub const FILE: &str = "sweep.json";
 
@@ -240,7 +241,7 @@ impl Sweep {
 impl Cell {
     /// Describes what was answered without a fault, if that was too little to attribute failures to the fault.
     pub fn failing_baseline(&self) -> Option<String> {
-        self.promises.iter().find(|it| it.name == PropertyVerdict::BASELINE)?;
+        self.properties.iter().find(|it| it.name == PropertyVerdict::BASELINE)?;
         let shares = self.on(Side::NoFault)?.operations().into_iter().filter(|it| it.1.due > 0);
         let mut shares =
             shares.map(|(name, it)| format!("{} of {name}s", percent(it.availability())));
@@ -249,13 +250,13 @@ impl Cell {
 
     /// Returns the entries that summaries show. Missing evidence shows as unknown properties.
     fn properties(&self) -> impl Iterator<Item = &PropertyVerdict> {
-        self.promises
+        self.properties
             .iter()
             .filter(|it| it.name != PropertyVerdict::EVIDENCE || it.verdict == Verdict::Invalid)
     }
 
     fn property(&self, label: &str) -> Option<&PropertyVerdict> {
-        self.promises.iter().find(|it| it.label() == label)
+        self.properties.iter().find(|it| it.label() == label)
     }
 
     fn stale_reads(&self) -> Share {

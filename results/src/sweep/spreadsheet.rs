@@ -12,19 +12,21 @@ const COLUMNS: &str = "configuration keyspace fault clients operation due answer
 
 /// Formats a sweep as CSV. A figure that was not measured is empty.
 pub(super) fn csv(sweep: &Sweep) -> Vec<u8> {
-    let promises = sweep.cells.iter().flat_map(|cell| &cell.promises);
-    let promises: BTreeSet<&str> = promises.map(|promise| promise.name.as_str()).collect();
-    let of_promises = promises.iter().flat_map(|&it| [it.to_owned(), format!("{it}_expected")]);
+    let properties = sweep.cells.iter().flat_map(|cell| &cell.properties);
+    let properties: BTreeSet<&str> = properties.map(|property| property.name.as_str()).collect();
+    let of_properties = properties.iter().flat_map(|&it| [it.to_owned(), format!("{it}_expected")]);
     let mut writer = csv::Writer::from_writer(Vec::new());
     let has_datacentres = sweep.cells.iter().any(|it| !it.datacentres.is_empty());
-    let has_unexercised = sweep.cells.iter().flat_map(|it| &it.promises).any(|it| it.not_exercised);
+    let has_unexercised =
+        sweep.cells.iter().flat_map(|it| &it.properties).any(|it| it.not_exercised);
     let optional_columns = [(has_unexercised, "not_exercised"), (has_datacentres, "datacentre")];
     let last = optional_columns.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
-    let header = COLUMNS.split(' ').map(str::to_owned).chain(of_promises).chain(last);
+    let header = COLUMNS.split(' ').map(str::to_owned).chain(of_properties).chain(last);
     writer.write_record(header).expect(IN_MEMORY);
     for cell in &sweep.cells {
-        let mut common = of_cell(cell, &promises);
-        let mut unexercised = cell.promises.iter().filter(|it| it.not_exercised).map(|it| &it.name);
+        let mut common = of_cell(cell, &properties);
+        let mut unexercised =
+            cell.properties.iter().filter(|it| it.not_exercised).map(|it| &it.name);
         common.extend(has_unexercised.then(|| text(&unexercised.join(" "))));
         for (place, clients) in cell.places() {
             for (operation, service) in clients.operations() {
@@ -42,13 +44,13 @@ pub(super) fn csv(sweep: &Sweep) -> Vec<u8> {
 }
 
 /// Returns the fields that all lines of a cell end with.
-fn of_cell(cell: &Cell, promises: &BTreeSet<&str>) -> Vec<String> {
+fn of_cell(cell: &Cell, properties: &BTreeSet<&str>) -> Vec<String> {
     let closed_form = cell.staleness.as_ref().and_then(|it| it.closed_form.first().copied());
     let shares = [cell.stale_share(), closed_form].map(|it| it.map(|share| format!("{share:.6}")));
-    let verdicts = promises.iter().flat_map(|&name| {
-        let promise = cell.promises.iter().find(|promise| promise.name == name);
-        let expected = promise.and_then(|it| it.expected.as_ref()).map(Expected::name);
-        [optional(promise.map(|it| it.verdict)), optional(expected)]
+    let verdicts = properties.iter().flat_map(|&name| {
+        let property = cell.properties.iter().find(|property| property.name == name);
+        let expected = property.and_then(|it| it.expected.as_ref()).map(Expected::name);
+        [optional(property.map(|it| it.verdict)), optional(expected)]
     });
     let runs = [cell.runs.len().to_string(), text(&cell.worst_run)];
     shares.map(optional).into_iter().chain(runs).chain(verdicts).collect()

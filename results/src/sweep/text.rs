@@ -6,7 +6,6 @@ use itertools::Itertools as _;
 use super::detail::property_table;
 use super::{Cell, Expected, PropertyVerdict, Samples, Side, Sweep};
 use crate::report::markdown::fenced;
-use crate::text::display_name;
 use crate::text::markdown::escape;
 use crate::text::plain::Style;
 use crate::text::quantity;
@@ -38,7 +37,7 @@ impl Sweep {
         parts.extend([escape(MARKS), fenced(&self.repeat)]);
         for fault in &self.faults {
             parts.extend([
-                format!("## {}", escape(display_name::sweep_fault(&fault.name))),
+                format!("## {}", escape(fault.name.as_str())),
                 escape(&fault.about),
                 self.verdict_table(fault).markdown(),
                 self.served_table(fault).plain().markdown(),
@@ -58,7 +57,7 @@ impl Sweep {
     }
 
     fn cell_name(&self, cell: &Cell) -> String {
-        format!("{} under {}", self.row_name(cell), display_name::sweep_fault(&cell.fault))
+        format!("{} under {}", self.row_name(cell), cell.fault)
     }
 
     pub(super) fn title(&self) -> String {
@@ -105,7 +104,7 @@ impl Sweep {
             }),
         ];
         let mut notes: Vec<String> = surprises.into_iter().flatten().collect();
-        let promises = self.cells.iter().flat_map(|cell| &cell.promises);
+        let promises = self.cells.iter().flat_map(|cell| &cell.properties);
         let is_definite =
             |it: &&PropertyVerdict| !matches!(it.expected, None | Some(Expected::MayBreak(_)));
         let predicted = promises.filter(is_definite).count();
@@ -127,7 +126,7 @@ impl Sweep {
     /// Says where the machine or the clients, and not the servers, may have caused a figure.
     pub(super) fn warnings(&self) -> Vec<String> {
         // All keyspaces of a cluster share its machine.
-        let cluster = |cell: &Cell| match display_name::sweep_fault(&cell.fault) {
+        let cluster = |cell: &Cell| match cell.fault.as_str() {
             "none" => cell.configuration.clone(),
             fault => format!("{} under {fault}", cell.configuration),
         };

@@ -9,5 +9,3 @@ pub(crate) mod shell;
 pub(crate) mod table;
 pub(crate) mod transaction;
 pub(crate) mod wording;
-
-pub(crate) use checker::display_name;

@@ -1,6 +1,6 @@
 //! Formats numbers for reports: counts with digits in groups of three, times in a fitting unit.
 
-use checker::display_name::{group_digits, pluralize};
+use checker::{group_digits, pluralize};
 
 /// A narrow no-break space (U+202F), which keeps the groups of a number on one line.
 const NARROW: char = '\u{202f}';

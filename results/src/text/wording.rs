@@ -7,7 +7,6 @@
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
 use itertools::Itertools as _;
 
-use crate::text::display_name;
 use crate::text::{printable, quantity, transaction};
 
 /// Largest number of elements of a set that are shown. Of a larger set the middle is left out.
@@ -63,7 +62,7 @@ pub(crate) fn reply(operation: &Operation) -> String {
 
 /// Formats an operation with its outcome: `write 42 → ok`.
 pub(crate) fn operation(operation: &Operation) -> String {
-    if let Some(text) = display_name::object_operation(operation) {
+    if let Some(text) = checker::object_operation(operation) {
         let text = printable::one_line(&text, OPERATION_CHARS);
         return if operation.is_ok() { text } else { format!("{text} → {}", reply(operation)) };
     }
@@ -93,7 +92,7 @@ pub(crate) fn enumerate(parts: &[String]) -> String {
 
 /// Names an anomaly with its key: `stale read of register:7`.
 pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
-    let name = display_name::anomaly(&anomaly.name);
+    let name = anomaly.name.as_str();
     match &anomaly.key {
         Some(key) => format!("{name} of {}", printable::name(key)),
         None => name.to_owned(),
@@ -104,12 +103,8 @@ pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
 /// Returns an empty text if there are none.
 pub(crate) fn more_anomalies(more: &[(&str, usize)], place: &str) -> String {
     let each = |(name, count): &(&str, usize)| match count {
-        1 => format!("1 more {}", display_name::anomaly(name)),
-        _ => format!(
-            "{} more {}",
-            quantity::count(*count as u64),
-            plural(display_name::anomaly(name))
-        ),
+        1 => format!("1 more {}", name),
+        _ => format!("{} more {}", quantity::count(*count as u64), plural(name)),
     };
     match more {
         [] => String::new(),
@@ -170,7 +165,7 @@ pub(crate) fn remedies(finding: &Finding) -> String {
 
 /// Counts faults: `12 faults, 11 with evidence`.
 pub(crate) fn faults(faults: &[FaultWindow]) -> String {
-    let bit = faults.iter().filter(|fault| fault.bit).count();
+    let bit = faults.iter().filter(|fault| fault.took_effect).count();
     let counted = quantity::counted(faults.len() as u64, "fault");
     match faults {
         [] => counted,
@@ -181,7 +176,7 @@ pub(crate) fn faults(faults: &[FaultWindow]) -> String {
 /// Names a fault with its kind: `2 kill`. A label such as `kill-1` has the kind already.
 pub(crate) fn fault_title(fault: &FaultWindow) -> String {
     let name = fault.name();
-    let kind = display_name::fault(&fault.kind);
+    let kind = fault.kind.as_str();
     if name.starts_with(kind) { name } else { format!("{name} {kind}") }
 }
 

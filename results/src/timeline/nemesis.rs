@@ -4,7 +4,6 @@ use checker::notes::{Crash, RunNote as _};
 use checker::{FaultWindow, History};
 
 use crate::faults::kind_class;
-use crate::text::display_name;
 use crate::text::plain::shorten;
 
 /// Largest number of characters of a label.
@@ -36,7 +35,7 @@ pub(super) fn rules(history: &History, faults: &[FaultWindow]) -> Vec<Rule> {
 
 /// Names a fault: `fault 3, kill n2`.
 pub(super) fn name(fault: &FaultWindow) -> String {
-    format!("fault {}, {} {}", fault.name(), display_name::fault(&fault.kind), fault.description)
+    format!("fault {}, {} {}", fault.name(), fault.kind, fault.description)
 }
 
 /// Returns an event for each node that ended by itself.

@@ -122,7 +122,7 @@ fn the_entry_for_a_crash_matches_its_recurrence_and_no_other_crash() {
     let crash = |time: u64, code: u8, message: &str| {
         let output =
             format!("{time}:01 ready / panicked at /tmp/{time}/log.rs:7 / {message} / bye");
-        let value = json!({"node": format!("n{time}"), "status": format!("exited with code {code}"), "last words": output});
+        let value = json!({"node": format!("n{time}"), "status": format!("exited with code {code}"), "last output": output});
         let event = json!({"time": time, "process": "nemesis", "type": "info", "f": "crash", "value": value});
         Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())
     };
@@ -144,7 +144,7 @@ fn the_entry_for_a_crash_matches_its_recurrence_and_no_other_crash() {
 #[test]
 fn the_entry_for_a_crash_with_a_cause_matches_only_that_cause() {
     let crash = |cause: &str| {
-        let value = json!({"node": "n1", "status": "exited with code 2", "cause": cause, "last words": "panic: nil / wal.go:9"});
+        let value = json!({"node": "n1", "status": "exited with code 2", "cause": cause, "last output": "panic: nil / wal.go:9"});
         let event =
             json!({"time": 1, "process": "nemesis", "type": "info", "f": "crash", "value": value});
         [Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())]
@@ -190,7 +190,8 @@ fn the_entry_for_a_crash_tells_assertions_with_the_same_last_line_apart() {
         "panic: is_sorted / FATAL: aborting",
     ] {
         let crash = |output: &str| {
-            let value = json!({"node": "n1", "status": "exited with code 1", "last words": output});
+            let value =
+                json!({"node": "n1", "status": "exited with code 1", "last output": output});
             let event = json!({"time": 1, "process": "nemesis", "type": "info", "f": "crash", "value": value});
             Crashes.check(&History::from_events([serde_json::from_value(event).unwrap()]).unwrap())
         };

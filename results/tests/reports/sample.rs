@@ -85,7 +85,7 @@ pub(crate) fn info(suite: &str, seed: u64) -> RunInfo {
     RunInfo {
         suite: suite.to_owned(),
         seed,
-        tier: "namespaces (root)".to_owned(),
+        network_mode: "namespaces (root)".to_owned(),
         started: "2026-11-22T13:05:01Z".parse().unwrap(),
         repeat: format!("schism run ci/suites/{suite}.yaml --seed {seed}"),
         nodes: NODES.map(str::to_owned).to_vec(),
@@ -331,7 +331,7 @@ fn nemesis(number: u64, fault: &Fault) -> [Event; 4] {
     let base = json!({"fault": number, "kind": fault.kind, "nodes": nodes, "description": fault.description});
     let mut ended = base.clone();
     ended["evidence"] = fault.evidence.clone();
-    ended["bit"] = json!(true);
+    ended["took effect"] = json!(true);
     [
         act(fault.begin - MS, Kind::Invoke, "begin", base.clone()),
         act(fault.begin, Kind::Info, "begin", base.clone()),

@@ -37,12 +37,12 @@ fn with_notes(notes: &[(&str, Value)]) -> (History, Vec<Finding>) {
 fn crash(node: &str, cause: &str, output: &str) -> (&'static str, Value) {
     (
         "crash",
-        json!({ "node": node, "status": "exited with code 101", "cause": cause, "last words": output }),
+        json!({ "node": node, "status": "exited with code 101", "cause": cause, "last output": output }),
     )
 }
 
 fn restless(because: &str) -> (&'static str, Value) {
-    ("quiesce", json!({ "at rest": false, "because": because }))
+    ("quiesce", json!({ "quiescent": false, "because": because }))
 }
 
 /// Returns runs with each kind of cause, an undecided key, and the checker's examples of histories.

@@ -73,7 +73,7 @@ fn each_data_centre_has_its_own_column() {
     let nodes = [("east", "n1"), ("north", "n2"), ("west", "n3")];
     let datacentres = nodes.map(|(name, node)| (name.to_owned(), vec![node.to_owned()])).into();
     let samples = add_run(Samples::new(&datacentres, Duration::ZERO), "k");
-    let mut sweep = sweep("row", "cut");
+    let mut sweep = sweep("row", "partition");
     sweep.cells[0].datacentres = samples.clients_by_datacentre();
     let scratch = tempfile::tempdir().unwrap();
     sweep.write(scratch.path()).unwrap();
@@ -109,9 +109,9 @@ fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
         (None, false, "With row, no property was violated", "~ not violated in these runs"),
         (Some(Expected::Holds), true, "No configuration is known", "○ not exercised"),
     ] {
-        let mut sweep = sweep("row", "cut");
+        let mut sweep = sweep("row", "partition");
         let name = "stale-reads".to_owned();
-        sweep.cells[0].promises = vec![PropertyVerdict {
+        sweep.cells[0].properties = vec![PropertyVerdict {
             name,
             verdict: Verdict::Valid,
             broken_runs: 0,
@@ -129,7 +129,7 @@ fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
 
 #[test]
 fn a_slow_disk_and_a_lack_of_clients_are_on_the_page() {
-    let mut sweep = sweep("row", "cut");
+    let mut sweep = sweep("row", "partition");
     sweep.cells[0].busy = samples().busy().map(str::to_owned);
     sweep.cells[0].lacked_clients = samples().lacked_clients();
     let scratch = tempfile::tempdir().unwrap();
@@ -150,7 +150,7 @@ fn staleness_is_that_of_the_reads_during_the_fault() {
 
 #[test]
 fn the_page_overlays_spectra_that_include_answers_after_the_healing() {
-    let mut sweep = sweep("first", "cut");
+    let mut sweep = sweep("first", "partition");
     sweep.cells.push(Cell { configuration: "second".to_owned(), ..sweep.cells[0].clone() });
     let scratch = tempfile::tempdir().unwrap();
     sweep.write_with(scratch.path(), "", &[samples(), samples()]).unwrap();
@@ -199,16 +199,16 @@ fn a_baseline_fails_by_errors_and_timeouts_but_not_by_contention_or_chance() {
 #[test]
 fn reports_name_a_failing_baseline_and_show_only_measured_columns() {
     let samples = baseline("write", "fail", 2);
-    let mut sweep = sweep("row", "calm");
+    let mut sweep = sweep("row", "none");
     let cell = &mut sweep.cells[0];
     cell.clients = samples.clients();
     cell.staleness = None;
     let name = PropertyVerdict::BASELINE.to_owned();
-    cell.promises[1] = PropertyVerdict {
+    cell.properties[1] = PropertyVerdict {
         name,
         verdict: Verdict::Unknown,
         expected: None,
-        ..cell.promises[1].clone()
+        ..cell.properties[1].clone()
     };
     let scratch = tempfile::tempdir().unwrap();
     sweep.write_with(scratch.path(), "Policy: lww.", &[samples]).unwrap();
@@ -249,7 +249,7 @@ fn sweep(row: &str, column: &str) -> Sweep {
         keyspace: "+k".to_owned(),
         runs: vec!["cells/1".to_owned()],
         worst_run: "cells/1".to_owned(),
-        promises: vec![
+        properties: vec![
             promise("stale-reads", Verdict::Invalid, Expected::Holds),
             promise("lost-writes", Verdict::Valid, Expected::Breaks("<script>".to_owned())),
         ],

@@ -173,7 +173,7 @@ impl<'a> Analysis<'a> {
             requests().find(|it| it.began >= *since && self.has_failed(endpoint, it));
         let last_failed = requests().find(|it| it.began == *until);
         Anomaly {
-            name: AnomalyKind::NoProgressAfterHealing.id().to_owned(),
+            name: AnomalyKind::NoProgressAfterHealing.name().to_owned(),
             key: last_failed.and_then(|it| it.key.clone()),
             witness: [served, first_failed, last_failed].into_iter().flatten().cloned().collect(),
             because: format!(
@@ -200,6 +200,6 @@ fn targets(fault: &FaultWindow) -> Vec<&str> {
 }
 
 fn describe(fault: &FaultWindow) -> String {
-    let kind = checker::display_name::fault(&fault.kind);
+    let kind = fault.kind.as_str();
     format!("fault {} ({kind} {})", fault.name(), fault.description)
 }

@@ -131,7 +131,7 @@ impl<'h> Key<'h> {
             let reader = read.reader;
             let (writer, write) = self.missed_by(read)?;
             Some(Anomaly {
-                name: AnomalyKind::LostAcknowledgedWrite.id().to_owned(),
+                name: AnomalyKind::LostAcknowledgedWrite.name().to_owned(),
                 key: reader.key.clone(),
                 witness: vec![(*writer).clone(), reader.clone()],
                 because: format!(

@@ -57,7 +57,7 @@ fn the_final_value_counts_as_a_read_only_after_quiescence() {
     assert_eq!(checkers[1].check(&lost).verdict, Valid);
     let mut events = lost.events().to_vec();
     let quiesce =
-        r#"{"time":1,"process":"nemesis","type":"info","f":"quiesce","value":{"at rest":true}}"#;
+        r#"{"time":1,"process":"nemesis","type":"info","f":"quiesce","value":{"quiescent":true}}"#;
     events.insert(2, serde_json::from_str(quiesce).unwrap());
     assert_eq!(checkers[1].check(&History::from_events(events).unwrap()).verdict, Invalid);
 }

@@ -137,10 +137,10 @@ impl<'k, 'h> Origins<'k, 'h> {
         let failed = || self.key.acts().find(|update| update.written() == Some(value));
         let culprit = future.or_else(failed).map(|update| update.operation());
         let name = match (future, &culprit) {
-            (Some(_), _) => AnomalyKind::ReadFromFuture.id(),
-            (None, Some(_)) => AnomalyKind::AbortedRead.id(),
-            (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten.id(),
-            (None, None) => AnomalyKind::ValueNeverWritten.id(),
+            (Some(_), _) => AnomalyKind::ReadFromFuture.name(),
+            (None, Some(_)) => AnomalyKind::AbortedRead.name(),
+            (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten.name(),
+            (None, None) => AnomalyKind::ValueNeverWritten.name(),
         };
         let told = read.operation();
         let cast = LabelledOperations::new(std::iter::once(&told).chain(&culprit));

@@ -132,12 +132,12 @@ impl Cycle {
     /// Returns the name of the anomaly: `G-single-realtime`, `G2-item (write skew)`.
     pub(super) fn name(&self) -> String {
         let class = match self.class() {
-            Class::G0 => AnomalyKind::G0.id(),
-            Class::G1c => AnomalyKind::G1c.id(),
-            Class::Single => AnomalyKind::GSingle.id(),
-            Class::Nonadjacent => AnomalyKind::GNonadjacent.id(),
-            Class::G2 if self.has_predicate => AnomalyKind::G2.id(),
-            Class::G2 => AnomalyKind::G2Item.id(),
+            Class::G0 => AnomalyKind::G0.name(),
+            Class::G1c => AnomalyKind::G1c.name(),
+            Class::Single => AnomalyKind::GSingle.name(),
+            Class::Nonadjacent => AnomalyKind::GNonadjacent.name(),
+            Class::G2 if self.has_predicate => AnomalyKind::G2.name(),
+            Class::G2 => AnomalyKind::G2Item.name(),
         };
         let order = match self.forbidden_by().order {
             ClientOrder::Any => "",

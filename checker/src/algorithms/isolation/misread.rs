@@ -42,21 +42,21 @@ impl MisreadKind {
     /// Returns the name of the anomaly.
     pub(super) fn name(self) -> &'static str {
         match self {
-            MisreadKind::Garbage => AnomalyKind::GarbageRead.id(),
-            MisreadKind::Duplicate => AnomalyKind::DuplicateElements.id(),
-            MisreadKind::Internal => AnomalyKind::InternalRead.id(),
-            MisreadKind::Future => AnomalyKind::FutureRead.id(),
-            MisreadKind::Reordered => AnomalyKind::ReorderedAppends.id(),
+            MisreadKind::Garbage => AnomalyKind::GarbageRead.name(),
+            MisreadKind::Duplicate => AnomalyKind::DuplicateElements.name(),
+            MisreadKind::Internal => AnomalyKind::InternalRead.name(),
+            MisreadKind::Future => AnomalyKind::FutureRead.name(),
+            MisreadKind::Reordered => AnomalyKind::ReorderedAppends.name(),
             MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => {
-                AnomalyKind::IncompatibleOrder.id()
+                AnomalyKind::IncompatibleOrder.name()
             }
-            MisreadKind::Aborted => AnomalyKind::G1a.id(),
-            MisreadKind::DirtyUpdate => AnomalyKind::DirtyUpdate.id(),
-            MisreadKind::Intermediate => AnomalyKind::G1b.id(),
-            MisreadKind::NonRepeatable => AnomalyKind::NonRepeatableRead.id(),
-            MisreadKind::Phantom => AnomalyKind::Phantom.id(),
-            MisreadKind::LostUpdate => AnomalyKind::LostUpdate.id(),
-            MisreadKind::Stale => AnomalyKind::StaleRead.id(),
+            MisreadKind::Aborted => AnomalyKind::G1a.name(),
+            MisreadKind::DirtyUpdate => AnomalyKind::DirtyUpdate.name(),
+            MisreadKind::Intermediate => AnomalyKind::G1b.name(),
+            MisreadKind::NonRepeatable => AnomalyKind::NonRepeatableRead.name(),
+            MisreadKind::Phantom => AnomalyKind::Phantom.name(),
+            MisreadKind::LostUpdate => AnomalyKind::LostUpdate.name(),
+            MisreadKind::Stale => AnomalyKind::StaleRead.name(),
         }
     }
 

@@ -51,7 +51,7 @@ impl Refutation {
         let cases = proof::cases(&part, level, effort).unwrap_or_default();
         let name = match &cases[..] {
             [cycle] => Cycle::of(&part, cycle.iter().map(|fact| fact.link).collect()).name(),
-            _ => AnomalyKind::NoVersionOrder.id().to_owned(),
+            _ => AnomalyKind::NoVersionOrder.name().to_owned(),
         };
         Refutation { level, txns, cases, name }
     }

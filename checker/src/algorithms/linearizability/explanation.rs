@@ -177,5 +177,5 @@ fn unnamed<M: Model>(
         stop.unwrap_or_default(),
         if minimal { " Leave out any one of them, and an order exists." } else { "" },
     );
-    witness.anomaly(AnomalyKind::NotLinearizable.id(), &sentence)
+    witness.anomaly(AnomalyKind::NotLinearizable.name(), &sentence)
 }

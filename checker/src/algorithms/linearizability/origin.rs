@@ -68,12 +68,12 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
     let others = || writers(ledger, entries, value).filter(|number| *number != read);
     let future = others().find(|number| !ledger.was_declined(ledger.entry(*number)));
     let (name, culprit) = match (future, others().next()) {
-        (Some(writer), _) => (AnomalyKind::ReadFromFuture.id(), Some(writer)),
-        (None, Some(writer)) => (AnomalyKind::AbortedRead.id(), Some(writer)),
+        (Some(writer), _) => (AnomalyKind::ReadFromFuture.name(), Some(writer)),
+        (None, Some(writer)) => (AnomalyKind::AbortedRead.name(), Some(writer)),
         (None, None) if *ledger.function(ledger.entry(read)) == crate::Function::Cas => {
-            (AnomalyKind::CasOfValueNeverWritten.id(), None)
+            (AnomalyKind::CasOfValueNeverWritten.name(), None)
         }
-        (None, None) => (AnomalyKind::ReadOfValueNeverWritten.id(), None),
+        (None, None) => (AnomalyKind::ReadOfValueNeverWritten.name(), None),
     };
     let read = ledger.operation(read);
     let culprit = culprit.map(|number| ledger.operation(number));

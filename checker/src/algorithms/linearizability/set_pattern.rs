@@ -81,7 +81,7 @@ fn stale<'h>(
                     add = cast.label(add),
                     read = cast.label(sight.read),
                 );
-                return Some((AnomalyKind::StaleRead.id(), vec![add, sight.read], sentence));
+                return Some((AnomalyKind::StaleRead.name(), vec![add, sight.read], sentence));
             }
         }
     }
@@ -106,7 +106,7 @@ fn inverted<'h>(
                         old = cast.label(old.read),
                     );
                     return Some((
-                        AnomalyKind::NewOldInversion.id(),
+                        AnomalyKind::NewOldInversion.name(),
                         vec![add, new.read, old.read],
                         sentence,
                     ));
@@ -135,7 +135,7 @@ fn reordered<'h>(
                     cast.label(sight.read),
                 );
                 return Some((
-                    AnomalyKind::ReorderedAdds.id(),
+                    AnomalyKind::ReorderedAdds.name(),
                     vec![early, late, sight.read],
                     sentence,
                 ));
@@ -165,7 +165,7 @@ fn incomparable<'h>(
                 y_add = cast.label(y_add),
             );
             let members = vec![*x_add, *y_add, one.read, two.read];
-            return Some((AnomalyKind::IncomparableReads.id(), members, sentence));
+            return Some((AnomalyKind::IncomparableReads.name(), members, sentence));
         }
     }
     None

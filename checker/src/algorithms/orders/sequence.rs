@@ -61,7 +61,7 @@ fn without_order(registers: &Registers<'_>, budget: &Budget, meter: &mut Meter) 
     let fewest = sourced(registers, &fewest);
     telling::anomaly(
         registers,
-        AnomalyKind::NoSequentialOrder.id(),
+        AnomalyKind::NoSequentialOrder.name(),
         fewest.iter().copied(),
         |telling| {
             let sources = fewest.iter().filter_map(|read| match registers.step(*read).reads {

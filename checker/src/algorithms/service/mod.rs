@@ -61,7 +61,7 @@ pub(crate) fn last_heal(history: &History) -> Result<u64, Undecided> {
         return Err(Reason::FaultIncomplete.because(format!(
             "fault {} ({}) never ended",
             open.name(),
-            crate::display_name::fault(&open.kind)
+            open.kind
         )));
     }
     begun()

@@ -40,7 +40,7 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
         answered(asked),
         count(asked.len(), "operation"),
     );
-    let name = AnomalyKind::AnswerWithoutMajority.id().to_owned();
+    let name = AnomalyKind::AnswerWithoutMajority.name().to_owned();
     Some(Anomaly {
         name,
         key: first.key.clone(),
@@ -113,7 +113,7 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
             count(self.asked.len(), "operation"),
             answered(&self.asked),
         );
-        let name = AnomalyKind::AvailabilityViolation.id().to_owned();
+        let name = AnomalyKind::AvailabilityViolation.name().to_owned();
         Some(Anomaly {
             name,
             key: first.key.clone(),

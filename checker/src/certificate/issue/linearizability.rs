@@ -22,7 +22,7 @@ impl Linearizability {
         let claims: Vec<certificate::OfKey> =
             keys.map(|(of, model)| self.claim(ledger, of, model)).collect();
         Certificate {
-            promise: Property::Linearizability,
+            property: Property::Linearizability,
             operations: ledger.entries().len(),
             keys: claims,
             ..Certificate::default()

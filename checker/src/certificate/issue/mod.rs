@@ -13,7 +13,7 @@ use crate::properties::Property;
 use crate::properties::terms::Terms;
 
 impl Property {
-    /// Returns a certificate that proves the verdict on `history`, or `None` if the promise is not
+    /// Returns a certificate that proves the verdict on `history`, or `None` if the property is not
     /// [certified](Property::is_certified).
     pub fn certificate(self, history: &History, terms: &Terms) -> Option<Certificate> {
         let certificate = self.certificate_of(history, terms)?;

@@ -39,7 +39,7 @@ impl Sequential {
             let of = certificate::OfKey { key, model: Some(Kind::Register), initial, claim };
             checked(Time::Session, &all, of)
         });
-        let (promise, keys) = (Property::Sequential, keys.collect());
-        Certificate { promise, operations: ledger.entries().len(), keys, ..Certificate::default() }
+        let (property, keys) = (Property::Sequential, keys.collect());
+        Certificate { property, operations: ledger.entries().len(), keys, ..Certificate::default() }
     }
 }

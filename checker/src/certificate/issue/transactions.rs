@@ -11,9 +11,9 @@ impl Transactions {
         let analysis = self.analyse(history);
         let finding = self.finding(&analysis);
         let execution = || analysis.ok()?.execution(self.level, &self.budget);
-        let promise = Property::Isolation(self.level);
+        let property = Property::Isolation(self.level);
         let mut certificate =
-            Certificate::unverified(promise, history, finding, || execution().unwrap_or_default());
+            Certificate::unverified(property, history, finding, || execution().unwrap_or_default());
         certificate.keys[0].model = (!self.is_initial_unknown).then_some(Kind::Register);
         certificate.verified(history)
     }

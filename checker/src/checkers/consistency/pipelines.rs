@@ -155,7 +155,7 @@ fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>,
             let because = format!(
                 "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
             );
-            return Err(anomaly(AnomalyKind::WrongPipelinedReply.id(), &[pipeline], because));
+            return Err(anomaly(AnomalyKind::WrongPipelinedReply.name(), &[pipeline], because));
         }
     }
     Ok(Some(map.get(READ_KEY)))
@@ -166,7 +166,7 @@ fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
     let because = format!(
         "Every command was acknowledged, and they leave {left} in {READ_KEY}. In the end {node} holds something else."
     );
-    anomaly(AnomalyKind::LostAcknowledgedWrite.id(), &[pipeline, read], because)
+    anomaly(AnomalyKind::LostAcknowledgedWrite.name(), &[pipeline, read], because)
 }
 
 fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {

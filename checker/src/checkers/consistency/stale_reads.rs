@@ -207,7 +207,7 @@ impl<'h> Stale<'h> {
             format!("; and no update that may have happened had read {value} by then")
         };
         Anomaly {
-            name: AnomalyKind::StaleRead.id().to_owned(),
+            name: AnomalyKind::StaleRead.name().to_owned(),
             key: read.key.clone(),
             witness: cast.witness(),
             because: format!(

@@ -217,7 +217,7 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
         |older| format!("the value of {}", cast.label(older)),
     );
     Anomaly {
-        name: AnomalyKind::StaleRead.id().to_owned(),
+        name: AnomalyKind::StaleRead.name().to_owned(),
         key: read.key.clone(),
         because: format!(
             "{} Then {} returned {value}, although {} began after that had taken effect, and {}: \

@@ -151,7 +151,7 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
     let cast = LabelledOperations::new([&first, &other]);
     let held: Vec<String> = copies.held.iter().map(|copy| holding(&copy.operation())).collect();
     Some(Anomaly {
-        name: AnomalyKind::DivergentReplicas.id().to_owned(),
+        name: AnomalyKind::DivergentReplicas.name().to_owned(),
         key: first.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -128,7 +128,7 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
     let cast = LabelledOperations::new([&write, &by, &read]);
     let (value, newer) = (shorten(&write.argument), shorten(&by.argument));
     Anomaly {
-        name: AnomalyKind::FalseSibling.id().to_owned(),
+        name: AnomalyKind::FalseSibling.name().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -146,7 +146,7 @@ fn explain(found: &Return<'_>) -> Anomaly {
         format!("{}{held}", cast.before(&write, &removal))
     };
     Anomaly {
-        name: AnomalyKind::Resurrection.id().to_owned(),
+        name: AnomalyKind::Resurrection.name().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

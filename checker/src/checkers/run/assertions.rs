@@ -30,7 +30,7 @@ impl Checker for Assertions {
             passed = passed.max(note.passed);
             for (message, text) in note.failed {
                 anomalies.entry(message).or_insert_with_key(|message| Anomaly {
-                    name: AnomalyKind::FailedAssertion.id().to_owned(),
+                    name: AnomalyKind::FailedAssertion.name().to_owned(),
                     key: Some(message.clone()),
                     witness: Vec::new(),
                     because: format!("On {}, {text}", note.node),

@@ -70,7 +70,7 @@ fn anomaly(run: &Operation) -> Anomaly {
     let name = program(run);
     let said = run.error.as_deref().unwrap_or("no output");
     Anomaly {
-        name: AnomalyKind::FailedTestCommand.id().to_owned(),
+        name: AnomalyKind::FailedTestCommand.name().to_owned(),
         key: Some(name.to_owned()),
         witness: vec![run.clone()],
         because: format!("The program {name} ended with {said}"),

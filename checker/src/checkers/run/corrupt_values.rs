@@ -69,7 +69,7 @@ fn of_probe(note: &CorruptValue) -> Anomaly {
 fn anomaly(function: &str, key: Option<&str>, node: &str, error: &str) -> Anomaly {
     let report = error.trim_start_matches(CorruptValues::ERROR_PREFIX);
     Anomaly {
-        name: AnomalyKind::CorruptValue.id().to_owned(),
+        name: AnomalyKind::CorruptValue.name().to_owned(),
         key: key.map(str::to_owned),
         witness: Vec::new(),
         because: format!(

@@ -4,7 +4,7 @@
 //! records one event for each crash:
 //!
 //! ```text
-//! info crash {"node":"n2","status":"exited with code 101","cause":"…","last words":"…"}
+//! info crash {"node":"n2","status":"exited with code 101","cause":"…","last output":"…"}
 //! ```
 
 use crate::AnomalyKind;
@@ -65,7 +65,7 @@ fn crashes(history: &History) -> impl Iterator<Item = (u64, Anomaly)> {
 fn anomaly(crash: &Crash, time: u64) -> Anomaly {
     let because = CrashCause::of(crash).explain(&crash.node, time);
     Anomaly {
-        name: AnomalyKind::NodeCrash.id().to_owned(),
+        name: AnomalyKind::NodeCrash.name().to_owned(),
         key: None,
         witness: Vec::new(),
         because,

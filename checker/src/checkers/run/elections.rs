@@ -33,16 +33,16 @@ impl Checker for Elections {
 
 fn anomaly(note: &ElectionTimeout) -> Anomaly {
     let (name, claims) = if note.leaders.is_empty() {
-        (AnomalyKind::NoLeaderElected.id(), "none of them claimed to lead".to_owned())
+        (AnomalyKind::NoLeaderElected.name(), "none of them claimed to lead".to_owned())
     } else if note.have_leaders_changed {
         let last = note.leaders.join(" and ");
         (
-            AnomalyKind::TwoLeaders.id(),
+            AnomalyKind::TwoLeaders.name(),
             format!("it had changing rivals (last {last}) and no single leader"),
         )
     } else {
         (
-            AnomalyKind::TwoLeaders.id(),
+            AnomalyKind::TwoLeaders.name(),
             format!("{} each claimed to lead", note.leaders.join(" and ")),
         )
     };

@@ -58,10 +58,13 @@ impl Checker for Faults {
 
     fn check(&self, history: &History) -> Finding {
         let faults = history.faults();
-        let bitten: BTreeSet<&str> =
-            faults.iter().filter(|fault| fault.bit).map(|fault| fault.kind.as_str()).collect();
+        let bitten: BTreeSet<&str> = faults
+            .iter()
+            .filter(|fault| fault.took_effect)
+            .map(|fault| fault.kind.as_str())
+            .collect();
         let excused = |fault: &&FaultWindow| {
-            fault.called_off().is_some() && bitten.contains(fault.kind.as_str())
+            fault.cancellation().is_some() && bitten.contains(fault.kind.as_str())
         };
         let (off, due): (Vec<&FaultWindow>, Vec<&FaultWindow>) = faults.iter().partition(excused);
         let (idle, due) = without_ineffective(due, self.allows_idle_partitions);
@@ -108,7 +111,8 @@ fn without_ineffective(
     due: Vec<&FaultWindow>,
     allows_idle_partitions: bool,
 ) -> (usize, Vec<&FaultWindow>) {
-    let is_idle = |fault: &FaultWindow| fault.begin.is_some() && fault.end.is_some() && !fault.bit;
+    let is_idle =
+        |fault: &FaultWindow| fault.begin.is_some() && fault.end.is_some() && !fault.took_effect;
     let is_optional = |fault: &FaultWindow| fault.evidence.contains_key(FaultWindow::OPTIONAL);
     let alike = |fault: &FaultWindow| {
         let step = fault.evidence.get(FaultWindow::STEP).and_then(serde_json::Value::as_u64);
@@ -134,8 +138,8 @@ fn without_ineffective(
 
 /// Returns what is missing for a fault to count as effective.
 fn lack(fault: &FaultWindow) -> Option<Undecided> {
-    let lack = match (fault.begin, fault.end, fault.bit) {
-        (None, _, _) => match fault.called_off() {
+    let lack = match (fault.begin, fault.end, fault.took_effect) {
+        (None, _, _) => match fault.cancellation() {
             Some(why) => Reason::FaultWithoutEffect
                 .because(format!("was cancelled, and none of its kind took effect: {why}")),
             None => Reason::FaultWithoutEffect.because("never took effect"),
@@ -152,7 +156,7 @@ fn lack(fault: &FaultWindow) -> Option<Undecided> {
             },
         },
     };
-    let about = match (crate::display_name::fault(&fault.kind), fault.description.as_str()) {
+    let about = match (fault.kind.as_str(), fault.description.as_str()) {
         (kind, "") => kind.to_owned(),
         (kind, description) => format!("{kind} {description}"),
     };

@@ -101,7 +101,7 @@ impl Liveness {
         let label = cast.label(&told);
         let why = told.error.as_deref().map(|error| format!(" ({error})")).unwrap_or_default();
         Anomaly {
-            name: AnomalyKind::NoProgressAfterHealing.id().to_owned(),
+            name: AnomalyKind::NoProgressAfterHealing.name().to_owned(),
             key: told.key.clone(),
             witness: cast.witness(),
             because: format!(

@@ -4,9 +4,9 @@
 //! not show the final state. The nemesis records once in a run whether all replicas came to rest:
 //!
 //! ```text
-//! info quiesce {"at rest":true}
-//! info quiesce {"at rest":true,"compared":false}
-//! info quiesce {"at rest":false,"because":"n2 has 3 hints to hand over"}
+//! info quiesce {"quiescent":true}
+//! info quiesce {"quiescent":true,"compared":false}
+//! info quiesce {"quiescent":false,"because":"n2 has 3 hints to hand over"}
 //! ```
 //!
 //! If the replicas never came to rest, or this was not recorded, the run is `Unknown`. Other

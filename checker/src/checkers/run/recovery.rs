@@ -15,18 +15,12 @@
 //! info crash-recovery {"error":"the server did not start: …"}
 //! ```
 
-use std::time::Duration;
-
-use super::starvation::{has_discounted_stalls, stalled};
+use super::starvation::stalled;
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding, Verdict};
 use crate::history::History;
 use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, StarvedDeadline, Unserved};
 use crate::verdict::reason::Reason;
-
-/// Earlier releases did not extend deadlines by stalls of the harness. In their histories, a stall
-/// that starves a period of this length explains a missed deadline.
-const LEGACY_PERIOD: Duration = Duration::from_secs(2);
 
 /// Checks that the cluster came to rest after the last fault, and serves clients again.
 #[derive(Clone, Copy, Debug, Default)]
@@ -80,7 +74,7 @@ fn overload(history: &History) -> Option<String> {
              overloaded, or the servers are spinning"
         )
     });
-    starved.or_else(|| stalled(history, LEGACY_PERIOD).filter(|_| !has_discounted_stalls(history)))
+    starved.or_else(|| stalled(history, crate::migration::excused_period(history)?))
 }
 
 fn after_crash_state(history: &History) -> Finding {
@@ -98,7 +92,7 @@ fn after_crash_state(history: &History) -> Finding {
             finding(Verdict::Valid, &format!("the corruption was detected: {error}"))
         }
         Some(error) => finding(Verdict::Invalid, &error).with_anomalies(vec![Anomaly {
-            name: AnomalyKind::FailedRecovery.id().to_owned(),
+            name: AnomalyKind::FailedRecovery.name().to_owned(),
             key: None,
             witness: Vec::new(),
             because: error,
@@ -113,7 +107,7 @@ fn restless(note: &Quiesce) -> Anomaly {
         note.because.as_deref().unwrap_or("unknown")
     );
     Anomaly {
-        name: AnomalyKind::ConvergenceTimeout.id().to_owned(),
+        name: AnomalyKind::ConvergenceTimeout.name().to_owned(),
         key: None,
         witness: Vec::new(),
         because,
@@ -125,7 +119,7 @@ fn unserved(Unserved { node, operation, key, error }: Unserved) -> Anomaly {
     let because =
         format!("The cluster was quiescent, but every {operation} through {node} failed: {error}");
     Anomaly {
-        name: AnomalyKind::PostRecoveryOutage.id().to_owned(),
+        name: AnomalyKind::PostRecoveryOutage.name().to_owned(),
         key: Some(key),
         witness: Vec::new(),
         because,

@@ -31,7 +31,7 @@ impl Checker for Scaling {
     fn check(&self, history: &History) -> Finding {
         let faults = history.faults();
         let changed: BTreeSet<u64> =
-            faults.iter().filter(|fault| fault.bit).map(|fault| fault.fault).collect();
+            faults.iter().filter(|fault| fault.took_effect).map(|fault| fault.fault).collect();
         let (mut joined, mut left) = (0, 0);
         for note in history.notes_of::<Scale>() {
             if note.fault.is_some_and(|fault| changed.contains(&fault)) {

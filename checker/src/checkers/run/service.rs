@@ -77,7 +77,7 @@ fn rate(stretch: &Stretch) -> String {
     let when = match stretch.name.as_str() {
         name @ ("healthy" | "healed") => name.to_owned(),
         kinds => {
-            let names: Vec<_> = kinds.split(" + ").map(crate::display_name::fault).collect();
+            let names: Vec<_> = kinds.split(" + ").collect();
             format!("during {}", names.join(" + "))
         }
     };

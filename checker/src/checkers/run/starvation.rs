@@ -93,11 +93,6 @@ pub(crate) fn stalled(history: &History, length: Duration) -> Option<String> {
     period.is_starved().then(|| format!("the harness did not run for {stall_ms} ms"))
 }
 
-/// Whether the run's deadlines were extended by the stalls of the harness.
-pub(crate) fn has_discounted_stalls(history: &History) -> bool {
-    noted(history).is_some_and(|it| it.lost_ms.is_some())
-}
-
 /// Whether a single wait is a starved period.
 fn is_starving(wait_ms: u64) -> bool {
     Period::from_millis(wait_ms, wait_ms).is_starved()

@@ -79,7 +79,7 @@ impl Uninterrupted {
             cast.label(&first),
             ms(self.limit),
         );
-        let (name, key) = (AnomalyKind::Outage.id().to_owned(), first.key.clone());
+        let (name, key) = (AnomalyKind::Outage.name().to_owned(), first.key.clone());
         let anomaly = Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() };
         (Verdict::Invalid, summary, vec![anomaly])
     }

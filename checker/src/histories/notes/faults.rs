@@ -1,7 +1,7 @@
 //! Notes of faults. Each is recorded twice: as `invoke` when it is requested, and as `info` when it is done.
 //!
 //! Users write these too, so only the number is required, and another field of the wrong type counts as
-//! absent. A fault without `bit` has no evidence of an effect.
+//! absent. A fault without `took effect` has no evidence of an effect.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -53,7 +53,7 @@ pub struct Fault {
     pub evidence: Option<Note>,
     /// Whether the evidence shows an effect.
     #[serde(
-        rename = "bit",
+        rename = "took effect",
         default,
         deserialize_with = "or_default",
         skip_serializing_if = "Option::is_none"

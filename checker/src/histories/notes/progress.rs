@@ -35,7 +35,7 @@ impl Phase {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Quiesce {
     /// Whether the cluster became quiescent in time.
-    #[serde(rename = "at rest")]
+    #[serde(rename = "quiescent")]
     pub is_quiescent: bool,
     /// Why it did not.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -18,7 +18,7 @@ pub struct Crash {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// The end of its log.
-    #[serde(rename = "last words")]
+    #[serde(rename = "last output")]
     pub last_output: String,
 }
 

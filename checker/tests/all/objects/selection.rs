@@ -33,7 +33,7 @@ fn notes_of_the_harness_are_read_only_in_its_own_histories() {
             }
         }
     }
-    let early_crash = note("crash", r#"{"node":"n2","status":"exited","last words":""}"#);
+    let early_crash = note("crash", r#"{"node":"n2","status":"exited","last output":""}"#);
     let later_crash = note("phase", r#"{"phase":"warm-up"}"#) + &note("crash", r#"{"node":"n2"}"#);
     for notes in [early_crash, later_crash] {
         let own = parse(&(notes + read));

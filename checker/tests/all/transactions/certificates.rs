@@ -11,8 +11,8 @@ pub(super) fn invalid(witness: &[usize]) -> Claim {
 
 pub(super) fn verified(history: &History, level: Level, claim: Claim) -> Result<Verdict, String> {
     let keys = vec![OfKey { key: None, model: Some(Kind::Register), initial: Value::Nil, claim }];
-    let (promise, operations) = (Property::Isolation(level), history.operations().len());
-    verify(history, &Certificate { promise, operations, keys, ..Certificate::default() })
+    let (property, operations) = (Property::Isolation(level), history.operations().len());
+    verify(history, &Certificate { property, operations, keys, ..Certificate::default() })
         .map_err(|refuted| refuted.why)
 }
 
@@ -55,8 +55,8 @@ fn a_value_that_two_transactions_write_proves_nothing() {
 
 #[test]
 fn a_certificate_names_its_level_in_json() {
-    let promise = Property::Isolation(level("strong-session-snapshot-isolation"));
-    let text = serde_json::to_string(&promise).unwrap();
+    let property = Property::Isolation(level("strong-session-snapshot-isolation"));
+    let text = serde_json::to_string(&property).unwrap();
     assert_eq!(text, "\"strong-session-snapshot-isolation\"");
-    assert_eq!(serde_json::from_str::<Property>(&text).unwrap(), promise);
+    assert_eq!(serde_json::from_str::<Property>(&text).unwrap(), property);
 }

@@ -38,7 +38,7 @@ impl Fields {
             rest.lines().take_while(|it| it.starts_with("   ")).map(str::trim).join(" ")
         });
         Fields {
-            heading: heading.unwrap_or(AnomalyKind::FailedRecovery.id()).to_owned(),
+            heading: heading.unwrap_or(AnomalyKind::FailedRecovery.name()).to_owned(),
             result: row.unwrap_or_else(|| "the state failed its check".to_owned()),
         }
     }

@@ -61,8 +61,8 @@ pub const RUN_VARIABLE: &str = "SCHISM_RUN";
 /// The sandbox that this process has entered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inside {
-    /// Name of the tier: `namespaces (root)` or `namespaces (user)`.
-    pub tier: String,
+    /// Name of the network mode: `namespaces (root)` or `namespaces (user)`.
+    pub network_mode: String,
     /// Identifier of the run: the value of [`RUN_VARIABLE`].
     pub run: String,
     /// Whether `/proc` shows the run's own processes. Some containers refuse that, and runs work
@@ -91,7 +91,7 @@ pub fn enter() -> Result<Inside, SandboxError> {
         },
         &users::release::prepare,
     )?;
-    let inside = Inside { tier: format!("namespaces ({privilege})"), run, own_proc };
+    let inside = Inside { network_mode: format!("namespaces ({privilege})"), run, own_proc };
     Ok(INSIDE.get_or_init(|| inside).clone())
 }
 

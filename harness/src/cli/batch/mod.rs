@@ -55,7 +55,8 @@ pub(super) fn run(
     let selection = selection(arguments, options, &suites)?;
     let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
-    let mut executor = options.execution.graceful_executor(arguments.tier, arguments.judge)?;
+    let mut executor =
+        options.execution.graceful_executor(arguments.network_mode, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
         network::announce(suite, suite.may_cut_links());
@@ -178,11 +179,11 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
 
 fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
-    network::check(&suite, arguments.tier)?;
+    network::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
     let healthy = if arguments.healthy { " --control" } else { "" };
-    let (tier, judge) = (arguments.tier.words(), arguments.judge.words());
+    let (network_mode, judge) = (arguments.network_mode.words(), arguments.judge.words());
     let record = if arguments.record { " --record" } else { "" };
-    let command = format!("{} run {quoted}{healthy}{record}{tier}{judge}", command_name());
+    let command = format!("{} run {quoted}{healthy}{record}{network_mode}{judge}", command_name());
     Ok(Member { suite, file: github::suite_file(source), command })
 }

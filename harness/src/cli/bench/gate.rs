@@ -22,7 +22,7 @@ use crate::trials::subject::{Document, Subject};
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that each round gets in another way.
-const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "tier"];
+const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "network_mode"];
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Regression gate")]
@@ -167,7 +167,7 @@ fn turns(
     let before =
         options.baseline.as_ref().filter(|_| !has_stored).map(|it| with_build(it, "before.yaml"));
     let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
-    let mut executor = Execution::default().executor(arguments.tier)?;
+    let mut executor = Execution::default().executor(arguments.network_mode)?;
     executor.jobs = Some(1);
     Ok(Turns {
         before: before.transpose()?,
@@ -212,8 +212,8 @@ fn forwarded_options() -> Result<Vec<OsString>> {
 
 fn judge(rounds: &Rounds<'_>, options: &GateArguments, info: RunInfo) -> Gate {
     let (metrics, checks) = rounds.judge(options.tolerances());
-    let tier = rounds.candidate[0].run.tier.clone();
-    let mut gate = Gate::new(RunInfo { tier, ..info }, rounds.candidate.len(), checks);
+    let network_mode = rounds.candidate[0].run.network_mode.clone();
+    let mut gate = Gate::new(RunInfo { network_mode, ..info }, rounds.candidate.len(), checks);
     gate.metrics = metrics;
     gate.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
     let gaps = rounds.candidate.iter().flat_map(|it| &it.not_checked).unique();

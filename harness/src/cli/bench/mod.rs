@@ -24,9 +24,9 @@ use super::result::{Reporter, ResultOptions};
 use super::run::until_signal;
 use super::{Failure, command_line, exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
+use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
 use crate::plan::seed::Seed;
-use crate::plan::{Plan, aliases};
 use crate::run::bench::{Conclusion, Servers, Session};
 
 const EXAMPLES: &str = "\
@@ -57,10 +57,10 @@ pub(crate) struct BenchArguments {
     #[arg(default_value = "bench")]
     suite: String,
     /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "tier")]
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "network_mode")]
     address: Vec<Address>,
     /// Do not write the records first, because an earlier benchmark left them on the servers at --address
-    #[arg(long, requires = "address", conflicts_with = "tier")]
+    #[arg(long, requires = "address", conflicts_with = "network_mode")]
     skip_load: bool,
     #[command(flatten)]
     access: AccessArguments,
@@ -71,14 +71,8 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "DIR", default_value = "runs/bench", conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
-    #[arg(
-        long = "network-mode",
-        visible_alias = "tier",
-        value_name = "MODE",
-        value_enum,
-        default_value_t
-    )]
-    tier: NetworkMode,
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
     #[command(flatten)]
     options: Options,
     #[command(flatten)]
@@ -114,7 +108,7 @@ fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
-    network::check(&plan.suite, arguments.tier)?;
+    network::check(&plan.suite, arguments.network_mode)?;
     super::profile::warn_about_measurements();
     Ok(Prepared { info: info(arguments, &benchmark, &plan), text, benchmark, plan, addresses })
 }
@@ -143,7 +137,7 @@ fn measure(
         steps,
     };
     let conclusion = if arguments.address.is_empty() {
-        info.tier = network::enter(&plan, arguments.tier)?;
+        info.network_mode = network::enter(&plan, arguments.network_mode)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
         let nodes = info.nodes.iter().cloned().zip(addresses).collect();
@@ -237,7 +231,7 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
     RunInfo {
         suite: plan.suite.suite.clone(),
         seed: plan.seed,
-        tier: "not started by schism".to_owned(),
+        network_mode: "not started by schism".to_owned(),
         started: jiff::Timestamp::now(),
         repeat: command_line() + &seed.unwrap_or_default(),
         nodes,
@@ -279,8 +273,7 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
 /// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
 fn faults(benchmark: &Benchmark) -> Option<String> {
     let suite = &benchmark.suite;
-    let kinds =
-        suite.faults.iter().map(|it| aliases::FAULTS.documented(it.kind())).unique().join(", ");
+    let kinds = suite.faults.iter().map(|it| it.kind()).unique().join(", ");
     let settings =
         serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
     let checksum = settings

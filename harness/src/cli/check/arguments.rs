@@ -20,7 +20,7 @@ use crate::cli::snapshot::SnapshotOptions;
 #[command(after_help = CHECK_EXAMPLES)]
 // This command always prints every result.
 #[command(mut_arg("verbose", |argument| argument.hide(true)))]
-#[command(mut_arg("json", |it| it.visible_alias("findings").help("Print a JSON array with each history's path, verdict and findings")))]
+#[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
@@ -28,11 +28,11 @@ pub(crate) struct CheckArguments {
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
     /// Properties to check; inferred if omitted
-    #[arg(short, long = "property", visible_alias = "promise", value_name = "PROPERTY", value_delimiter = ',',
+    #[arg(short, long = "property", value_name = "PROPERTY", value_delimiter = ',',
         value_parser = promises(), hide_possible_values = true)]
     pub(super) promises: Vec<NamedProperty>,
     /// Data type of the keys; inferred if omitted
-    #[arg(short, long, visible_alias = "datatype", value_parser = models())]
+    #[arg(short, long, value_parser = models())]
     pub(super) model: Option<ModelName>,
     /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
     /// and register reads that an unknown initial value could explain are not violations
@@ -69,7 +69,7 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_enum, default_value_t = Tuples::Auto, hide_possible_values = true)]
     pub(super) tuples: Tuples,
     /// Print only stable identifiers, as JSON for snapshot tests
-    #[arg(long, alias = "normalised", conflicts_with_all = ["json", "output", "verify"])]
+    #[arg(long, conflicts_with_all = ["json", "output", "verify"])]
     pub(super) normalized: bool,
     /// Write a proof of the verdict on one property, for --verify (default:
     /// linearizability, or strict-serializable for transactions)

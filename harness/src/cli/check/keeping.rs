@@ -42,12 +42,12 @@ pub(super) fn verified(history: &History, path: &Path) -> Result<(Property, Verd
     let verdict = verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     if verdict == Verdict::Valid
-        && let Some(idle) = checker::selection::inactivity(history, &[certificate.promise]).first()
+        && let Some(idle) = checker::selection::inactivity(history, &[certificate.property]).first()
     {
         print_error(&format!("warning: {}", idle.summary));
-        return Ok((certificate.promise, idle.verdict));
+        return Ok((certificate.property, idle.verdict));
     }
-    Ok((certificate.promise, verdict))
+    Ok((certificate.property, verdict))
 }
 
 /// Draws the witness of each anomaly as an SVG file in `directory`. Returns the number of files.

@@ -93,11 +93,8 @@ impl TypedValueParser for PromiseParser {
     }
 }
 
-/// Returns the parser for `--model`, which also accepts older names.
+/// Returns the parser for `--model`.
 pub(super) fn models() -> impl TypedValueParser<Value = ModelName> {
-    PossibleValuesParser::new(ModelName::ALL.map(|model| {
-        let value = PossibleValue::new(model.name());
-        model.alias().into_iter().fold(value, PossibleValue::alias)
-    }))
-    .try_map(|name| name.parse::<ModelName>())
+    PossibleValuesParser::new(ModelName::ALL.map(ModelName::name))
+        .try_map(|name| name.parse::<ModelName>())
 }

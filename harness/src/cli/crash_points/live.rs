@@ -24,7 +24,7 @@ pub(super) fn enumerate(
 ) -> Result<u8, Failure> {
     let (begun, mut tally) = (Instant::now(), Tally::default());
     let mut result = Ok(());
-    for seed in arguments.execution.seeds_from(None)?.iter() {
+    for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
         result = enumeration.execute(&Plan::resolve(suite.clone(), seed), &mut tally);
         if result.is_err() || tally.verdict() == Verdict::Invalid {

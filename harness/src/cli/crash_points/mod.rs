@@ -83,7 +83,7 @@ pub(crate) struct CrashPointsArguments {
     #[arg(long, value_name = "KIND", value_enum)]
     by: Option<By>,
     /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
-    #[arg(long, visible_alias = "file-system", value_parser = ["ext4", "posix"], default_value = "ext4")]
+    #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
     model: String,
     /// Version of the disk model; v1 leaves no zeros in appends [default: the suite's, else v2]
     #[arg(long, value_name = "VERSION", value_parser = ["v1", "v2"])]
@@ -104,7 +104,7 @@ pub(crate) struct CrashPointsArguments {
     #[arg(long)]
     live: bool,
     /// Largest size of the recorded file operations
-    #[arg(long, visible_alias = "recording-limit", value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     trace_limit: u64,
     /// Points to check of each kind [default: 2 and a sample; in live runs 5; with a command 100]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]

@@ -47,7 +47,7 @@ pub(super) fn search(
     reporter: &mut Reporter,
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
-    let (seeds, home) = (arguments.execution.seeds_from(None)?, options.home.clone());
+    let (seeds, home) = (arguments.execution.seeds(), options.home.clone());
     let time_limit =
         arguments.execution.time_limit.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
     let run = || {

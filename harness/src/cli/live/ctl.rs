@@ -46,7 +46,7 @@ pub(crate) struct CtlArguments {
     #[command(flatten)]
     cluster: ClusterOption,
     /// How long the call may wait for a leader, a recovery or an event
-    #[arg(long, visible_alias = "call-timeout", value_name = "DURATION", default_value = "60s", value_parser = duration_or_seconds)]
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = duration_or_seconds)]
     timeout: Duration,
     /// Do not wait for restarted nodes, admin commands and membership changes
     #[arg(long)]

@@ -47,7 +47,7 @@ impl Reproduction {
         let run = RunDirectory::open(Bundle::recorded_in(path).as_deref().unwrap_or(path))?;
         let kind = if SavedState::is_in(run.path()) {
             Kind::CrashState(Some(Box::new(SavedState::read(run.path())?)))
-        } else if results::load_info(&run).is_ok_and(|it| it.tier == NETWORK_MODE) {
+        } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
             Kind::CrashState(None)
         } else if Recording::is_in(run.path()) {
             Kind::Recording

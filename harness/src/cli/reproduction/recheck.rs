@@ -1,13 +1,12 @@
 //! Derives the findings of a reproduction again, without starting the program under test.
 
-use checker::notes::CrashState;
 use checker::{Budget, Checker, Finding, History, Verdict};
-use crash::SavedCause;
 use results::{Bundle, RunDirectory};
 use workloads::CheckerCommand;
 
 use super::{Kind, Reproduction};
 use crate::cli::{Failure, print_error};
+use crate::migration::crash_state;
 use crate::plan::Plan;
 use crate::run::judge;
 
@@ -31,8 +30,7 @@ impl Reproduction {
         budget: &Budget,
     ) -> Result<Vec<Finding>, Failure> {
         let is_crash_state = matches!(self.kind, Kind::CrashState(_));
-        // In earlier releases, the history did not say how the recovery went.
-        if is_crash_state && !history.has_note::<CrashState>() {
+        if is_crash_state && !crash_state::can_be_rechecked(history) {
             return Ok(self.saved_result());
         }
         let _entered = self.enter()?;
@@ -60,7 +58,7 @@ impl Reproduction {
             }
             match findings.iter_mut().find(|it| is_same_check(it, &saved)) {
                 Some(finding) => finding.clone_from(&saved),
-                // An earlier release may have had another name for the checker.
+                // The run stays invalid, and its violation may be reported by a checker of another name.
                 None if was_confirmed => continue,
                 None => findings.push(saved.clone()),
             }
@@ -97,12 +95,10 @@ impl Reproduction {
         let run = RunDirectory::open(Bundle::recorded_in(home).as_deref().unwrap_or(home));
         let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
         let findings = findings.unwrap_or_default();
-        // Only failing states are saved, but `report` of an earlier release overwrote their findings.
-        if matches!(self.kind, Kind::CrashState(_)) && !findings.iter().any(is_violation) {
-            let cause = SavedCause::read(&self.path);
-            return vec![cause.finding(&Some(cause.symptom()))];
+        match self.kind {
+            Kind::CrashState(_) => crash_state::findings(&self.path, findings),
+            Kind::Plan | Kind::Recording => findings,
         }
-        findings
     }
 }
 

@@ -18,18 +18,18 @@ pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<
     let runs = query.pair(&all.runs).map_err(Refusal::mistake)?;
     let [before, after] = runs.map(|run| suite(root, run));
     let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
-    let (headline, promises, figures) = match comparison(root, runs) {
+    let (headline, properties, figures) = match comparison(root, runs) {
         Ok(it) => {
-            let promises = it.promises.iter().map(promise_row).collect();
+            let properties = it.promises.iter().map(promise_row).collect();
             (
                 changed_promises(&it).unwrap_or_else(|| headline(&it)),
-                promises,
+                properties,
                 it.figures.iter().map(figure_row).collect(),
             )
         }
         Err(why) => (format!("Properties and figures were not compared: {why:#}."), vec![], vec![]),
     };
-    Ok(Difference { runs, headline, promises, figures, settings }.page()?)
+    Ok(Difference { runs, headline, properties, figures, settings }.page()?)
 }
 
 fn comparison(root: &Root, runs: [&ListedRun; 2]) -> Result<Comparison> {

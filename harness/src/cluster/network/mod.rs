@@ -99,8 +99,8 @@ impl Network {
         if let Network::Hosts(hosts) = self { hosts.close().await } else { Ok(()) }
     }
 
-    /// Builds the network for the tier that this process has entered. Refuses a plan with faults
-    /// that the tier cannot produce.
+    /// Builds the network for the network mode that this process has entered. Refuses a plan with faults
+    /// that the network mode cannot produce.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {

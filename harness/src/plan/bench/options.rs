@@ -75,7 +75,7 @@ pub(crate) struct Options {
     #[serde(with = "maybe_duration")]
     pub(super) duration: Option<Duration>,
     /// How long an operation waits for a connection, and then for its reply [default: 2s]
-    #[arg(long, visible_alias = "operation-timeout", value_name = "DURATION", value_parser = duration_or_seconds)]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) timeout: Option<Duration>,
     #[command(flatten)]

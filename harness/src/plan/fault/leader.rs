@@ -170,7 +170,7 @@ mod tests {
         let faults = "  - kill: { nodes: leader, at-once: minority, every: 3s, lasting: 1s }\n  \
                       - partition: { shapes: [halves], nodes: leader, every: 3s, lasting: 1s }\n  \
                       - wipe: { nodes: leader, every: 9s, lasting: 1s }\n  \
-                      - damage: { nodes: leader, every: 9s, lasting: 1s }\n";
+                      - corruption: { nodes: leader, every: 9s, lasting: 1s }\n";
         let plan = Plan::resolve(suite(faults).expect("a suite"), 1);
         assert!(plan.faults.len() > 10);
         for fault in &plan.faults {

@@ -3,14 +3,13 @@
 use itertools::Itertools as _;
 
 use super::{ScenarioStep, Selection, Trigger};
-use crate::plan::aliases;
 
 impl ScenarioStep {
     /// Returns the words that complete "while it …".
     pub(crate) fn describe(&self) -> String {
         match self {
             ScenarioStep::Start(fault) => {
-                format!("started the fault `{}`", aliases::FAULTS.documented(fault.spec.kind()))
+                format!("started the fault `{}`", fault.spec.kind())
             }
             ScenarioStep::Stop(label) => format!("stopped the fault `{label}`"),
             ScenarioStep::Sleep(time) => format!("slept for {time:?}"),

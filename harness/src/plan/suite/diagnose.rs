@@ -7,10 +7,12 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use super::locate::{Step, locate};
 use super::store_options;
 use super::validate::ValidationError;
-use crate::plan::aliases;
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
+
+/// Follows the error for an unknown command, option, key or value.
+pub(crate) const UPGRADE_HELP: &str = "if this worked before an upgrade, see CHANGELOG.md";
 
 /// Why a suite or a plan was refused.
 #[derive(Debug)]
@@ -33,21 +35,24 @@ impl SuiteError {
         let (line, column) = location.or_else(|| position_in(&message)).unwrap_or((1, 1));
         // The snippet shows the position, so it is removed from the message.
         let message = message.rsplit_once(" at line ").map_or(message.as_str(), |(head, _)| head);
+        let help = if indented_by_tab(text, line) {
+            Some("indent with spaces: YAML does not allow tabs")
+        } else {
+            message.contains("unknown ").then_some(UPGRADE_HELP)
+        };
         SuiteError {
             file: file.to_owned(),
             text: text.to_owned(),
             line,
             column,
             message: in_plain_words(message),
-            help: indented_by_tab(text, line)
-                .then(|| "indent with spaces: YAML does not allow tabs".to_owned()),
+            help: help.map(str::to_owned),
         }
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
     pub(crate) fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
         mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
-        respell_aliases(text, &mut mistake.path);
         let (line, column) = nearest(text, &mistake.path);
         SuiteError {
             file: file.to_owned(),
@@ -111,17 +116,6 @@ fn in_plain_words(message: &str) -> String {
         return format!("{place}a duration is a number with a unit, such as 500ms, 30s or 2m");
     }
     WORDS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
-}
-
-/// Replaces stored names in `path` by the documented ones, where the text uses those.
-fn respell_aliases(text: &str, path: &mut [Step]) {
-    for index in 0..path.len() {
-        let Step::Key(key) = &path[index] else { continue };
-        let alias = Step::from(aliases::FAULTS.documented(aliases::FAULT_KEYS.documented(key)));
-        if alias != path[index] && locate(text, &path[..=index]).is_none() {
-            path[index] = alias;
-        }
-    }
 }
 
 /// Returns the position of the longest prefix of `path` that exists in the text.

@@ -1,7 +1,5 @@
 //! Suites embedded in the binary, so that the first run needs no file.
 
-use crate::plan::aliases;
-
 /// A suite embedded in the binary.
 #[derive(Debug)]
 pub struct Embedded {
@@ -39,7 +37,7 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
     "power-loss"
     "tables"
     "single-node"
-    "stand-ins"
+    "fallback-replicas"
     "membership-churn"
     "elastic"
     "datacentre-outage"
@@ -214,7 +212,7 @@ impl Embedded {
             .chain(OF_TARGETS)
             .chain(BENCHMARKS)
             .chain(OF_BUGS)
-            .find(|embedded| embedded.name == aliases::SUITES.stored(name))
+            .find(|embedded| embedded.name == name)
     }
 }
 

@@ -131,8 +131,8 @@ fn a_fault_that_could_not_do_what_it_says_is_refused() {
     for (fault, told) in [
         ("kill: { nodes: [n1, n2, n1],", "kill.nodes[2]: node `n1` is named twice"),
         (
-            "storm: { lasting: 60ms, at: 1s }\n  - kill: {",
-            "storm.lasting: is too short to kill twice",
+            "crash-loop: { lasting: 60ms, at: 1s }\n  - kill: {",
+            "crash-loop.lasting: is too short to kill twice",
         ),
         (
             "partition: { primaries-of: \"sets:1\",",

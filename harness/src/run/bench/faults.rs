@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use super::{Conclusion, Servers, Session};
 use crate::cluster::{Cluster, marks};
-use crate::plan::{Plan, aliases};
+use crate::plan::Plan;
 use crate::run::clients::Clients;
 use crate::run::conductor::Conductor;
 use crate::run::evidence::fault_checker;
@@ -64,7 +64,7 @@ impl Observer for Forwarder {
         let fault = Fault::from_event(event).filter(|it| it.kind.as_deref() != Some("scenario"));
         let forwarded = match fault {
             Some(fault) if event.f.name() == FaultBegin::NAME => {
-                let kind = aliases::FAULTS.documented(fault.kind.as_deref().unwrap_or_default());
+                let kind = fault.kind.as_deref().unwrap_or_default();
                 let name = format!("{kind} {}", fault.nodes.join(",")).trim_end().to_owned();
                 FaultEvent::Begin { number: fault.number, name, at }
             }

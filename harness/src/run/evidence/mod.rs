@@ -219,7 +219,7 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
         .iter()
         .filter(|it| it.act.has(Tag::BlocksClients) && it.act.scenario().is_none());
     of_clients.map(|it| it.spec as u64).unique().find_map(|entry| {
-        let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.bit);
+        let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);
         let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();
         let kind = &faults().next()?.kind;
         nodes().all(|it| !used.contains(it)).then(|| {

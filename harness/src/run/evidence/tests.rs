@@ -27,7 +27,7 @@ pub(crate) fn history_of(steps: &str) -> History {
         let reply = if step.ends_with('?') { json!(false) } else { argument.clone() };
         match f {
             "[" => vec![nemesis("begin", json!({"fault": 1}))],
-            "]" => vec![nemesis("end", json!({"fault": 1})), nemesis("quiesce", json!({"at rest": true}))],
+            "]" => vec![nemesis("end", json!({"fault": 1})), nemesis("quiesce", json!({"quiescent": true}))],
             "probe" => {
                 vec![nemesis(f, json!({"keyspace": "register", "operation": "update", "error": error}))]
             }
@@ -118,7 +118,8 @@ fn a_fault_of_client_links_must_be_at_a_node_that_a_workload_uses() {
     let suite = SUITE.replace("nodes: 1", "nodes: 2").replace("kill: {", "reset: { clients: true,");
     let plan = Plan::resolve(Suite::parse("suite.yaml", &suite).unwrap(), 1);
     let is_missed = |node: &str| {
-        let fault = json!({"fault": 1, "kind": "reset", "entry": 0, "nodes": [node], "bit": true});
+        let fault =
+            json!({"fault": 1, "kind": "reset", "entry": 0, "nodes": [node], "took effect": true});
         let events = [
             json!({"time": 1, "process": 0, "type": "invoke", "f": "read", "key": "register:0", "node": "n1"}),
             json!({"time": 2, "process": "nemesis", "type": "info", "f": "end", "value": fault}),

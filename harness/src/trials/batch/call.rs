@@ -14,7 +14,7 @@ use super::selection::{Selection, Shard};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Call {
     pub(super) started: Timestamp,
-    /// The command line without the program. Earlier releases did not record it.
+    /// The command line without the program.
     #[serde(default)]
     pub(super) arguments: String,
     /// Where it ran. On GitHub, this starts at the root of the repository.
@@ -101,21 +101,6 @@ impl Call {
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
-    /// Returns the lowest format of a record that can hold this call.
-    pub(super) fn format(&self) -> u64 {
-        let has_known = self.runs.iter().any(|it| it.scope.known.is_some());
-        let has_variables = self.selection.as_ref().is_some_and(|it| !it.variables.is_empty());
-        if self.is_shard_of_exploration() || has_variables {
-            4
-        } else if self.runs.iter().any(|it| it.status == Status::Passed) {
-            3
-        } else if !self.is_batch() || self.error.is_some() || has_known {
-            2
-        } else {
-            1
-        }
-    }
-
     /// Checks a call that was read. Serde reads a corrupted selection as none, which would hide missing shards.
     pub(super) fn validate(&self) -> Result<()> {
         ensure!(
@@ -123,16 +108,6 @@ impl Call {
             "it is corrupted: a batch needs `suites`, `seeds` and `shard`"
         );
         self.selection.as_ref().map_or(Ok(()), Selection::validate)
-    }
-
-    /// Marks the runs of an earlier release, whose empty lists must not pass `--fail-on-not-checked`.
-    pub(super) fn migrate(&mut self) {
-        if self.is_batch() && self.arguments.is_empty() {
-            for run in &mut self.runs {
-                run.scope.not_checked =
-                    vec!["unknown, because an earlier release wrote this result".to_owned()];
-            }
-        }
     }
 
     /// Looks for the files of the runs in the `directory` in which their record is now.

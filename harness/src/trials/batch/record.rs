@@ -1,17 +1,13 @@
 //! The record of a result, `batch.json`: what each call was asked for, and what became of the runs that it started.
 //!
 //! ```text
-//! { "format": 1, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
+//! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
 //!   "merged": false, "unread": [],
 //!   "calls": [ { "started": …, "suites": […], "seeds": "1..20", "shard": "2/4", "ending": "complete", "runs": […] },
 //!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
 //! ```
 //!
 //! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
-//!
-//! Format 2 adds calls without a selection, errors and known failures, format 3 the status `passed`, and format 4
-//! the shards of explorations and the variables of a batch.
-//! A record is written in the lowest format that suffices, so that earlier releases can merge it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,8 +21,8 @@ use super::explored::MergedExploration;
 use super::recorder::fail_if_not_checked;
 use super::standing;
 
-/// The newest format.
-const FORMAT: u64 = 4;
+/// The version of the file format.
+const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -60,11 +56,15 @@ impl Record {
             (1..=FORMAT).contains(&format),
             "it has format {format}, and this schism reads formats up to {FORMAT}: upgrade it"
         );
-        let mut record: Record = serde_json::from_str(text).context("it is corrupted")?;
+        let mut record = if format < FORMAT {
+            crate::migration::batch::parse(text)
+        } else {
+            serde_json::from_str::<Record>(text)
+        }
+        .context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
         for call in &mut record.calls {
             call.validate()?;
-            call.migrate();
             call.locate_runs((!record.merged).then_some(directory));
         }
         Ok(record)
@@ -118,7 +118,7 @@ impl Record {
             record: &'r Record,
         }
         let file = File {
-            format: self.calls.iter().map(Call::format).max().unwrap_or(1),
+            format: FORMAT,
             verdict: report.conclusion,
             totals: report.totals(),
             problems: &report.problems,

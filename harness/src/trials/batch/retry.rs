@@ -51,7 +51,7 @@ mod tests {
         let is_retried = |begin: Option<u64>| {
             let fault = serde_json::json!({
                 "fault": 1, "kind": "kill", "nodes": [], "description": "", "evidence": {},
-                "begin": begin, "recalled": 2, "end": 2, "bit": false,
+                "begin": begin, "recalled": 2, "end": 2, "took_effect": false,
             });
             is_transient(
                 &[unknown(Reason::FaultWithoutEffect)],

@@ -25,10 +25,7 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
     let place = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
     let pairs = after.cells.iter().filter_map(|new| {
         let old = before.cells.iter().find(|old| place(old) == place(new))?;
-        Some((
-            format!("{}, {}", after.row_name(new), checker::display_name::sweep_fault(&new.fault)),
-            [old, new],
-        ))
+        Some((format!("{}, {}", after.row_name(new), new.fault), [old, new]))
     });
     let pairs: Vec<(String, [&Cell; 2])> = pairs.collect();
     ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");
@@ -89,7 +86,7 @@ fn means(cells: &[[Side; 2]], sweep: usize) -> Side {
 fn promises(name: &str, cells: [&Cell; 2], homes: [&Path; 2], chance: f64) -> Vec<PropertyChange> {
     let mut both = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
     for (side, cell) in cells.iter().enumerate() {
-        cell.promises.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
+        cell.properties.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
     }
     let (runs, chance) = (cells.map(|cell| cell.runs.len()), chance / both.len() as f64);
     let changes = both.into_iter().filter_map(|(checker, promises)| {

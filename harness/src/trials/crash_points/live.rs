@@ -213,7 +213,7 @@ impl Tally {
                     }
                     Verdict::Valid => 0,
                     Verdict::Invalid => 1,
-                    Verdict::Unknown if trial.fault.bit => 2,
+                    Verdict::Unknown if trial.fault.took_effect => 2,
                     Verdict::Unknown => 3,
                 };
                 counts[column] += 1;

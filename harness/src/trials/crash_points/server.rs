@@ -111,7 +111,7 @@ impl Subject for ServerSubject {
         let info = RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
-            tier: NETWORK_MODE.to_owned(),
+            network_mode: NETWORK_MODE.to_owned(),
             started: jiff::Timestamp::now(),
             repeat: repeat.to_owned(),
             nodes: plan.suite.node_names(),

@@ -158,7 +158,7 @@ impl Attempt {
 }
 
 /// Returns the name of the servers in fingerprints, which omit the default target.
-pub(super) fn target_of(plan: &Plan) -> String {
+pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
     if name == crate::targets::bundled::NAME { String::new() } else { name }
 }

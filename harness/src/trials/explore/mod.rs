@@ -34,10 +34,10 @@ use itertools::Itertools as _;
 use results::batch::Scope;
 use results::explore::Bug;
 
+pub(crate) use self::attempt::target_of;
 pub(crate) use merge::Parts;
 pub(crate) use state::{State, lock};
 
-use crate::plan::aliases;
 use crate::run::progress::status_line;
 use crate::trials::batch::Shard;
 use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
@@ -106,7 +106,7 @@ impl Explorer {
         self.home.join(&bug.directory).is_dir()
     }
 
-    /// Returns this call with the options under which `bug` was found. On another tier, it may not return.
+    /// Returns this call with the options under which `bug` was found. On another network mode, it may not return.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
         explorer
@@ -137,7 +137,7 @@ impl Explorer {
         let path = results::shell_word(path);
         [&self.command, words, &path]
             .into_iter()
-            .chain(self.executor.options.iter().map(|it| aliases::RUN_OPTIONS.documented(it)))
+            .chain(self.executor.options.iter().map(String::as_str))
             .join(" ")
     }
 }

@@ -5,22 +5,20 @@ use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use checker::{Anomaly, Finding, Verdict};
-use results::explore::{Bug, BugSymptom, Exploration};
-use results::{RunDirectory, Symptom};
+use results::explore::Exploration;
 use serde::{Deserialize, Serialize};
 
-use super::attempt::target_of;
 use super::corpus::Corpus;
 use super::run_numbers::RunNumbers;
+use crate::migration::exploration as migration;
 use crate::plan::Plan;
 use crate::plan::seed::Seed;
 use crate::trials::batch::Shard;
 use crate::trials::explore::space::{Choices, Opening, Space};
-use crate::trials::{read, read_plan};
+use crate::trials::read;
 
-/// The newest format. Format 2 adds shards, and a state without their fields is written in format 1.
-const FORMAT: u64 = 2;
+/// The version of the file format.
+const FORMAT: u64 = 3;
 
 /// The content of `explore.json`.
 #[derive(Clone, Serialize, Deserialize)]
@@ -61,9 +59,7 @@ impl State {
     pub(crate) fn load(home: &Path) -> Result<State> {
         let mut state = State::read(home)?;
         state.space.validate()?;
-        for bug in state.results.bugs.iter_mut().filter(|it| it.first_run.is_empty()) {
-            add_signature(bug, &home.join(&bug.directory));
-        }
+        migration::add_signatures(&mut state.results.bugs, home);
         Ok(state)
     }
 
@@ -80,7 +76,11 @@ impl State {
             "{} has format {format}; this release reads formats up to {FORMAT}",
             file.display()
         );
-        read(&file)
+        let mut state = read(&file)?;
+        if format < FORMAT {
+            migration::migrate(&mut state)?;
+        }
+        serde_json::from_value(state).with_context(|| format!("{} is corrupted", file.display()))
     }
 
     /// Gives another chance to what failed in earlier calls, whose cause may be mended.
@@ -95,8 +95,7 @@ impl State {
     /// Writes the state, and the reports that follow from it.
     pub(super) fn save(&self, home: &Path) -> Result<()> {
         let mut file = serde_json::to_value(self)?;
-        let is_divided = self.shard.is_some() || !self.numbers.ahead.is_empty();
-        file["format"] = if is_divided { FORMAT } else { 1 }.into();
+        file["format"] = FORMAT.into();
         results::write_report(&home.join(State::FILE), format!("{file:#}").as_bytes())?;
         Ok(self.results.write(home)?)
     }
@@ -114,35 +113,6 @@ impl State {
         };
         (number, self.space.draw(&mut choices), choices)
     }
-}
-
-/// Gives a bug of an earlier release its signature, from what is left of its first `run`.
-fn add_signature(bug: &mut Bug, run: &Path) {
-    let run = RunDirectory::open(run).ok();
-    let history = run.as_ref().and_then(|it| results::load_history(&it.history()).ok());
-    let target = run.as_ref().and_then(|it| read_plan(&it.plan()).ok()).map(|it| target_of(&it));
-    let saved = run.and_then(|it| results::load_findings(&it).ok()).unwrap_or_default();
-    let mut anomalies = saved.into_iter().flat_map(|it| it.anomalies);
-    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| Anomaly {
-        name: bug.anomaly.clone(),
-        key: None,
-        witness: Vec::new(),
-        because: bug.because.clone(),
-        cycle: Vec::new(),
-    });
-    let findings = [Finding {
-        checker: bug.checker.clone(),
-        keyspace: None,
-        verdict: Verdict::Invalid,
-        summary: String::new(),
-        anomalies: vec![anomaly],
-        levels: Vec::new(),
-    }];
-    let symptoms = Symptom::all(&findings, history.as_ref(), None);
-    bug.first_run = BugSymptom::all(&target.unwrap_or_default(), &symptoms, &findings);
-    let name = bug.symptoms.remove(&bug.fingerprint).unwrap_or_default();
-    bug.fingerprint.clone_from(&bug.first_run[0].fingerprint);
-    bug.symptoms.insert(bug.fingerprint.clone(), name);
 }
 
 /// Keeps other processes from exploring in `home`, until the result is dropped.

@@ -8,7 +8,6 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
-use crate::plan::aliases;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Phases;
 use crate::targets::Capability;
@@ -38,11 +37,9 @@ pub(super) struct Column {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Fault {
     /// No fault
-    #[value(name = "none", alias = "calm")]
-    Calm,
+    None,
     /// The network is partitioned into a majority and a minority
-    #[value(name = "partition", alias = "cut")]
-    Cut,
+    Partition,
     /// Packets from and to one node are delayed by 20 ms
     #[value(alias = "impair")]
     Delay,
@@ -51,8 +48,7 @@ pub(crate) enum Fault {
     /// One node is paused
     Pause,
     /// All nodes lose power
-    #[value(name = "power-loss", alias = "power")]
-    Power,
+    PowerLoss,
     /// The clock of one node is 2 s behind
     Clock,
     /// One node loses its disk, and is down
@@ -81,7 +77,8 @@ impl Faults {
 }
 
 impl Fault {
-    pub(super) const USUAL: [Fault; 4] = [Fault::Cut, Fault::Delay, Fault::Kill, Fault::Pause];
+    pub(super) const USUAL: [Fault; 4] =
+        [Fault::Partition, Fault::Delay, Fault::Kill, Fault::Pause];
 
     /// Returns name and column for rows whose targets have these capabilities.
     fn column(self, lasting: Option<Duration>, targets: &[Vec<Capability>]) -> (String, Column) {
@@ -97,8 +94,9 @@ impl Fault {
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
         // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
-        let strikes_leader = matches!(self, Fault::Cut | Fault::Kill | Fault::Pause | Fault::Wipe)
-            && targets.iter().all(|it| it.contains(&Capability::Leader));
+        let strikes_leader =
+            matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
+                && targets.iter().all(|it| it.contains(&Capability::Leader));
         let (nodes, whom) =
             if strikes_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =
@@ -109,21 +107,18 @@ impl Fault {
             fault.unwrap_or_default()
         );
         let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
-        (
-            aliases::COLUMNS.stored(value.get_name()).to_owned(),
-            Column { ready_made: Some(self), ..column },
-        )
+        (value.get_name().to_owned(), Column { ready_made: Some(self), ..column })
     }
 
     /// Returns the entry of a suite's `faults`, up to its times.
     fn spec(self) -> Option<&'static str> {
         Some(match self {
-            Fault::Calm => return None,
-            Fault::Cut => "partition: { shapes: [halves],",
+            Fault::None => return None,
+            Fault::Partition => "partition: { shapes: [halves],",
             Fault::Delay => "impair: { links: [isolate], how: { delay: 20ms },",
             Fault::Kill => "kill: {",
             Fault::Pause => "pause: {",
-            Fault::Power => "power-loss: { at-once: all,",
+            Fault::PowerLoss => "power-loss: { at-once: all,",
             Fault::Clock => "clock: { skews: [{ offset: { by: -2s } }],",
             Fault::Wipe => "wipe: {",
         })

@@ -10,7 +10,6 @@ use store::Policy;
 
 use super::prediction::Prediction;
 use super::{Fault, theory};
-use crate::plan::aliases::COLUMNS;
 use crate::plan::suite::Suite;
 use crate::targets::Capability;
 use crate::trials::write_yaml;
@@ -94,7 +93,7 @@ impl Grid {
 impl Cell {
     /// Returns the row and the column as users see them.
     pub(crate) fn title(&self) -> String {
-        format!("{}, {}", self.configuration, COLUMNS.documented(&self.fault))
+        format!("{}, {}", self.configuration, self.fault)
     }
 
     /// Writes the suite into the cell's directory below `parent`, and returns that directory.

@@ -28,7 +28,7 @@ pub(crate) struct Table {
     #[serde(default, skip_serializing, rename = "table")]
     predictions: Option<Vec<Vec<Option<String>>>>,
     /// The checker of each property that predictions name.
-    #[serde(default, skip_serializing, alias = "promises")]
+    #[serde(default, skip_serializing)]
     properties: BTreeMap<String, String>,
     /// Name and text of the file, if there is one.
     #[serde(skip)]
@@ -234,7 +234,7 @@ pub(super) mod tests {
     #[test]
     fn servers_with_a_leader_lose_it() {
         for (options, has_leader) in [("--target redis", true), ("--r 1 --w 1", false)] {
-            for cell in grid(options, &[Fault::Cut, Fault::Kill]).unwrap().cells {
+            for cell in grid(options, &[Fault::Partition, Fault::Kill]).unwrap().cells {
                 let faults = serde_json::to_string(&cell.suite.faults).unwrap();
                 assert_eq!(faults.contains("leader"), has_leader, "{faults}");
             }
@@ -254,7 +254,8 @@ pub(super) mod tests {
     fn a_table_of_the_matrix_brings_its_predictions() {
         let table = Table::parse("matrix.yaml", matrix::EMBEDDED).unwrap();
         let cells = table.compose(&Faults { kinds: Vec::new(), lasting: None }).unwrap().cells;
-        let cell = cells.iter().find(|it| it.configuration == "weak" && it.fault == "cut").unwrap();
+        let cell =
+            cells.iter().find(|it| it.configuration == "weak" && it.fault == "partition").unwrap();
         let expected = |checker| cell.expected("register", checker);
         assert_eq!(expected("stale-reads"), Some(Expected::Breaks("sides".to_owned())));
         assert_eq!(expected("lost-writes"), Some(Expected::Holds));

@@ -62,10 +62,10 @@ impl<'c> Tally<'c> {
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
         let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
-        let mut promises =
+        let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
         if samples.baseline_fails() {
-            mark_failing_baseline(&mut promises);
+            mark_failing_baseline(&mut properties);
         }
         sweep::Cell {
             configuration: self.cell.configuration.clone(),
@@ -73,7 +73,7 @@ impl<'c> Tally<'c> {
             keyspace: keyspace.to_owned(),
             runs: self.runs.values().map(link).collect(),
             worst_run: link(worst.expect("samples come from runs")),
-            promises,
+            properties,
             clients: samples.clients(),
             staleness: samples.staleness(theory::quorum(&self.cell.suite, keyspace)),
             fell_behind: samples.fell_behind(),
@@ -225,7 +225,8 @@ pub(super) mod tests {
             &[[Invalid, Valid, Valid]],
             &samples,
         );
-        let verdicts = cell.promises.iter().map(|it| (it.name.as_str(), it.verdict)).collect_vec();
+        let verdicts =
+            cell.properties.iter().map(|it| (it.name.as_str(), it.verdict)).collect_vec();
         assert_eq!(
             verdicts,
             [
@@ -241,15 +242,15 @@ pub(super) mod tests {
     #[test]
     fn one_violation_breaks_a_promise_and_its_run_is_the_worst() {
         let cell = result(&[[Valid; 3], [Invalid, Unknown, Valid], [Valid; 3]]);
-        assert_eq!((cell.promises.len(), cell.promises[0].broken_runs), (1, 1));
-        assert!(cell.promises[0].contradicts_theory());
+        assert_eq!((cell.properties.len(), cell.properties[0].broken_runs), (1, 1));
+        assert!(cell.properties[0].contradicts_theory());
         assert_eq!(cell.worst_run, "2");
     }
 
     #[test]
     fn a_run_whose_fault_had_no_effect_shows_no_promise_kept() {
-        assert_eq!(result(&[[Valid, Unknown, Valid]]).promises[0].verdict, Unknown);
-        assert_eq!(result(&[[Valid, Unknown, Valid], [Valid; 3]]).promises[0].verdict, Valid);
+        assert_eq!(result(&[[Valid, Unknown, Valid]]).properties[0].verdict, Unknown);
+        assert_eq!(result(&[[Valid, Unknown, Valid], [Valid; 3]]).properties[0].verdict, Valid);
     }
 
     #[test]
@@ -268,7 +269,10 @@ pub(super) mod tests {
 
     #[test]
     fn a_crash_is_never_expected() {
-        let promises = result(&[[Valid; 3], [Valid, Valid, Invalid]]).promises;
-        assert!(promises[1].name == CRASHES && promises[1].contradicts_theory(), "{promises:?}");
+        let properties = result(&[[Valid; 3], [Valid, Valid, Invalid]]).properties;
+        assert!(
+            properties[1].name == CRASHES && properties[1].contradicts_theory(),
+            "{properties:?}"
+        );
     }
 }

@@ -81,7 +81,7 @@ impl Case {
     }
 
     fn stale_reads(&self) -> Expected {
-        if self.fault == Fault::Cut && self.serves_both_sides() {
+        if self.fault == Fault::Partition && self.serves_both_sides() {
             return Breaks("one side of the partition reads while the other writes".into());
         }
         match self.loss() {
@@ -107,10 +107,10 @@ impl Case {
     /// Returns how the fault itself loses acknowledged writes.
     fn loss(&self) -> Option<Expected> {
         match self.fault {
-            Fault::Power if self.sync == Sync::Never => {
+            Fault::PowerLoss if self.sync == Sync::Never => {
                 Some(Breaks("writes are not synced".into()))
             }
-            Fault::Power if self.sync != Sync::Always => {
+            Fault::PowerLoss if self.sync != Sync::Always => {
                 Some(MayBreak("writes are synced late".into()))
             }
             Fault::Clock if self.policy == Policy::Lww => {
@@ -142,21 +142,21 @@ mod tests {
     fn the_rules_give_the_verdicts_of_the_textbook() {
         // Linearizability, stale reads and lost writes: ✓ holds, ~ may break, ✗ breaks.
         for (options, fault, verdicts) in [
-            ("--r 2 --w 2", Fault::Cut, "✓✓✓"),
+            ("--r 2 --w 2", Fault::Partition, "✓✓✓"),
             ("--r 2 --w 2", Fault::Clock, "✓✓✓"),
-            ("--r 2 --w 2", Fault::Power, "✓✓✓"),
+            ("--r 2 --w 2", Fault::PowerLoss, "✓✓✓"),
             ("--r 2 --w 2 --sync never", Fault::Kill, "✓✓✓"),
-            ("--r 2 --w 2 --sync never", Fault::Power, "~~✗"),
+            ("--r 2 --w 2 --sync never", Fault::PowerLoss, "~~✗"),
             ("--r 3 --w 1", Fault::Delay, "✓✓✓"),
             ("--r 3 --w 1", Fault::Wipe, "~~~"),
-            ("--r 1 --w 2", Fault::Cut, "~~~"),
-            ("--r 1 --w 2 --policy lww", Fault::Cut, "✗✗✓"),
-            ("--r 1 --w 1 --policy lww", Fault::Calm, "~~✓"),
-            ("--r 2 --w 2 --policy lww", Fault::Cut, "~✓✓"),
+            ("--r 1 --w 2", Fault::Partition, "~~~"),
+            ("--r 1 --w 2 --policy lww", Fault::Partition, "✗✗✓"),
+            ("--r 1 --w 1 --policy lww", Fault::None, "~~✓"),
+            ("--r 2 --w 2 --policy lww", Fault::Partition, "~✓✓"),
             ("--r 2 --w 2 --policy lww", Fault::Clock, "~~✗"),
-            ("--r 2 --w 2 --policy lww --quorum sloppy", Fault::Cut, "✗✗✓"),
-            ("--r 3 --w 3 --policy lww --quorum sloppy", Fault::Cut, "~~✓"),
-            ("--target etcd", Fault::Cut, "---"),
+            ("--r 2 --w 2 --policy lww --quorum sloppy", Fault::Partition, "✗✗✓"),
+            ("--r 3 --w 3 --policy lww --quorum sloppy", Fault::Partition, "~~✓"),
+            ("--target etcd", Fault::Partition, "---"),
         ] {
             let cell = grid(options, &[fault]).unwrap().cells.remove(0);
             let mark = |checker| match cell.expected("register", checker) {

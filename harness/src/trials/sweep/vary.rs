@@ -74,7 +74,7 @@ pub(crate) fn vary(
         }
         if keeps_faults {
             let column = if suite.faults.is_empty() {
-                heading("calm", "The suite has no faults.")
+                heading("none", "The suite has no faults.")
             } else {
                 heading("suite faults", &format!("The faults and phases of {file}."))
             };
@@ -149,7 +149,7 @@ faults: [{ kill: { at: 0s, lasting: '{{outage}}' } }]
 
     #[test]
     fn every_combination_is_a_row_with_its_own_prediction() {
-        let cells = grid("w=1,ALL r=1,3", &[Fault::Cut]).unwrap().cells;
+        let cells = grid("w=1,ALL r=1,3", &[Fault::Partition]).unwrap().cells;
         let rows = cells.iter().map(|cell| {
             assert!(
                 cell.suite.timeouts.setup.is_some() && cell.suite.phases.quiesce.as_secs() == 120
@@ -178,7 +178,7 @@ faults: [{ kill: { at: 0s, lasting: '{{outage}}' } }]
             ("r=1 r=2", "twice"),
             ("r=1,4", "with r=4: "),
         ] {
-            let error = grid(variations, &[Fault::Cut, Fault::Kill]).unwrap_err().to_string();
+            let error = grid(variations, &[Fault::Partition, Fault::Kill]).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
         }
     }

@@ -14,7 +14,7 @@ fn every_command_takes_seeds_and_jobs_and_is_unknown_at_its_time_limit() {
         "explore long.yaml",
         "compare long.yaml long.yaml",
         "bisect long.yaml --good ./hangs --bad ./hangs",
-        "sweep --nodes 3 --fault calm",
+        "sweep --nodes 3 --fault none",
         "matrix --row abd --patience 60",
         "selftest --timeout 1m",
     ] {

@@ -22,7 +22,7 @@ fn measurements_and_large_histories_warn_once_unless_the_binary_is_optimized() {
         ("check large.txt large.txt", true),
         ("compare f72168b 97ef80c", true),
         ("bench --records 1 --rates 10 --warm-up 0s --duration 100ms", true),
-        ("sweep --nodes 3 --r 1 --w 1 --rate 20 --fault calm --lasting 100ms --seeds 1", true),
+        ("sweep --nodes 3 --r 1 --w 1 --rate 20 --fault none --lasting 100ms --seeds 1", true),
     ] {
         let output = here.command(line).output().unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);

@@ -33,12 +33,12 @@ faults:
   - clock: { nodes: [n1], skews: [{ offset: { by: -2h } }], at: 2s, lasting: 1s }
   - kill: { at-once: majority, at: 4s, lasting: 300ms }
   - pause: { nodes: [n3], at: 7s, lasting: 500ms }
-  - storm: { nodes: [n1], at: 9s, lasting: 1s }
+  - crash-loop: { nodes: [n1], at: 9s, lasting: 1s }
   - slow-start: { nodes: [n2], at: 12s, lasting: 500ms }
   - power-loss: { at-once: all, at: 16s, lasting: 200ms }
-  - disk: { nodes: [n2], trouble: { slow-syncs: 10ms }, at: 20s, lasting: 700ms }
-  - disk: { nodes: [n1], trouble: full, at: 22s, lasting: 700ms }
-  - damage: { nodes: [n3], files: table, decay: truncation, at: 26s, lasting: 300ms }
+  - disk: { nodes: [n2], error: { slow-syncs: 10ms }, at: 20s, lasting: 700ms }
+  - disk: { nodes: [n1], error: full, at: 22s, lasting: 700ms }
+  - corruption: { nodes: [n3], files: table, mode: truncation, at: 26s, lasting: 300ms }
   - wipe: { nodes: [n2], at: 32s, lasting: 1s }
   - out-of-files: { nodes: [n1], at: 38s, lasting: 500ms }
   - crash-at: { nodes: [n3], points: [table-synced], at: 41s, lasting: 2s }
@@ -124,7 +124,7 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
         assert!(kinds.contains(&entry.kind), "no {} among {kinds:?}", entry.kind);
     }
     for fault in &faults {
-        assert!(fault.bit, "{} left no evidence: {:?}", fault.kind, fault.evidence);
+        assert!(fault.took_effect, "{} left no evidence: {:?}", fault.kind, fault.evidence);
     }
 }
 
@@ -150,7 +150,7 @@ faults:
 "
     );
     let faults = valid_run("single", &suite).faults();
-    assert!(matches!(&faults[..], [fault] if fault.bit), "{faults:#?}");
+    assert!(matches!(&faults[..], [fault] if fault.took_effect), "{faults:#?}");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn the_store_survives_a_membership_change() {
 
 #[test]
 fn the_store_survives_a_full_disk() {
-    assert_survives("disk: { nodes: [n1], trouble: full, at: 0s, lasting: 2s }");
+    assert_survives("disk: { nodes: [n1], error: full, at: 0s, lasting: 2s }");
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn the_store_survives_a_restore_from_an_old_copy() {
 #[test]
 fn the_store_survives_a_corrupted_file() {
     assert_survives(
-        "damage: { nodes: [n1], files: log, decay: truncation, at: 2s, lasting: 300ms }",
+        "corruption: { nodes: [n1], files: log, mode: truncation, at: 2s, lasting: 300ms }",
     );
 }
 
@@ -204,7 +204,7 @@ fn no_end_that_a_fault_brought_about_passes_for_a_crash() {
     workspace.write("suite.yaml", BRIEF);
     let (code, output) = workspace.try_schism("run suite.yaml --seed 1");
     assert!(matches!(code, Some(0 | 2)) && !output.contains("node crash"), "{output}");
-    assert!(workspace.history("brief").faults().iter().any(|it| it.bit), "{output}");
+    assert!(workspace.history("brief").faults().iter().any(|it| it.took_effect), "{output}");
     assert_eq!(
         checker::Crashes.check(&workspace.history("brief")).verdict,
         checker::Verdict::Valid
@@ -276,7 +276,7 @@ workloads:
     rate: 300
 phases: { warm-up: 500ms, faults: 10s, recovery: 500ms, quiesce: 60s }
 faults:
-  - storm: { nodes: [n1], at: 0s, lasting: 1s }
+  - crash-loop: { nodes: [n1], at: 0s, lasting: 1s }
   - slow-start: { nodes: [n2], at: 2s, lasting: 1500ms }
   - out-of-files: { nodes: [n3], at: 4500ms, lasting: 1s }
   - pause: { nodes: [n1], at: 6500ms, lasting: 1s }
@@ -305,7 +305,10 @@ fn clients_see_what_a_fault_does_to_their_node() {
     let is_lost =
         |it: &&Operation| it.error.as_deref().is_some_and(|e| e.contains("connection lost"));
 
-    assert!(under("storm").into_iter().any(|it| is_lost(&it)), "a storm must break a connection");
+    assert!(
+        under("crash-loop").into_iter().any(|it| is_lost(&it)),
+        "a storm must break a connection"
+    );
 
     assert!(
         under("kill").into_iter().any(|it| !it.is_ok()),
@@ -350,16 +353,16 @@ const ON_THE_DEAD: [&str; 29] = [
     "kill: [n1]",
     "restart: { nodes: [n1, n2] }",
     "pause: [n1]",
-    "storm: n1",
+    "crash-loop: n1",
     "slow-start: n2",
     "out-of-files: n1",
     "power-loss: [n2]",
     "crash-at: { node: n1, point: log-synced }",
-    "disk: { node: n2, trouble: full }",
+    "disk: { node: n2, error: full }",
     "clock: { node: n1, skew: { offset: { by: -2h } } }",
     "partition: { n1: [n2], n2: [n1] }",
     "impair: { links: { n1: [n2], n2: [n1] }, how: { delay: 50ms } }",
-    "damage: { node: n2, files: log, decay: bit-flip }",
+    "corruption: { node: n2, files: log, mode: bit-flip }",
     "hold: { node: n1, peers: [n2], direction: both }",
     "scenario: { name: idle, reserved: [], nodes: [n1], seed: 1, steps: [start: { kill: {} }] }",
     "wipe: n1",
@@ -404,6 +407,6 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     let exempt = ["client-partition", "crash-point", "reset", "port-partition"];
     for entry in harness::plan::fault::catalogue().iter().filter(|it| !exempt.contains(&it.kind)) {
         let idle = faults.iter().rfind(|fault| fault.kind == entry.kind);
-        assert!(idle.is_some_and(|fault| !fault.bit), "{}: {idle:#?}", entry.kind);
+        assert!(idle.is_some_and(|fault| !fault.took_effect), "{}: {idle:#?}", entry.kind);
     }
 }

@@ -36,7 +36,7 @@ workloads:
     rate: 30
 phases: { warm-up: 1s, faults: 12s, recovery: 3s, quiesce: 60s }
 faults:
-  - disk: { nodes: [n1], trouble: { slow-syncs: 1500ms }, at: 500ms, lasting: 11s }
+  - disk: { nodes: [n1], error: { slow-syncs: 1500ms }, at: 500ms, lasting: 11s }
   - leave: { nodes: [n3], at: 1s, lasting: 4s }
 ";
 
@@ -55,7 +55,7 @@ must-recover: true
 phases: { warm-up: 2s, faults: 9s, recovery: 1s, quiesce: 30s }
 faults:
   - leave: { nodes: [n3], at: 100ms, lasting: 8s }
-  - disk: { nodes: [n3], trouble: full, at: 250ms, lasting: 3s }
+  - disk: { nodes: [n3], error: full, at: 250ms, lasting: 3s }
 ";
 
 /// To rebuild the west takes four changes over a slow link, which outlast the clients.
@@ -137,7 +137,7 @@ fn a_join_that_is_rightly_refused_leaves_the_run_unknown_with_the_reason() {
 #[ignore = "slow tier"]
 fn a_change_whose_request_timed_out_is_followed_to_its_end() {
     let faults = valid_run("late-leave", LATE_LEAVE).faults();
-    assert!(faults.iter().any(|fault| fault.kind == "leave" && fault.bit), "{faults:?}");
+    assert!(faults.iter().any(|fault| fault.kind == "leave" && fault.took_effect), "{faults:?}");
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn a_run_is_judged_by_the_configuration_that_its_nodes_were_given() {
     // return unknown.
     let history = valid_run("shrunk", SHRUNK);
     let faults = history.faults();
-    assert!(faults.len() == 1 && faults[0].bit, "{faults:?}");
+    assert!(faults.len() == 1 && faults[0].took_effect, "{faults:?}");
     let replica_reads = history.operations().iter().filter(|operation| operation.is_local_read());
     let held = replica_reads.filter(|read| read.is_ok() && read.node.as_deref() == Some("n4"));
     assert_eq!(held.count(), 0, "n4 must hold no keys");

@@ -61,12 +61,12 @@ fn no_second_disk_is_lost_before_the_first_is_made_good() {
     assert!(struck.len() >= 3, "only {} disks were lost:\n{output}", struck.len());
     for pair in struck.windows(2) {
         assert!(pair[0].end.is_some_and(|end| Some(end) <= pair[1].begin), "{pair:?}\n{output}");
-        assert!(pair[0].bit, "{pair:?}");
+        assert!(pair[0].took_effect, "{pair:?}");
     }
     let planned_together =
         wipes.windows(2).any(|pair| pair[1].asked < pair[0].end && pair[0].nodes != pair[1].nodes);
     assert!(planned_together, "the plan must have overlapping wipes of different nodes: {wipes:?}");
-    let held_back = wipes.iter().any(|wipe| wipe.called_off().is_some());
+    let held_back = wipes.iter().any(|wipe| wipe.cancellation().is_some());
     assert!(held_back, "a wipe must have been called off:\n{output}");
 }
 

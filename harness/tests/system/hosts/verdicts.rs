@@ -32,7 +32,7 @@ faults:
   - partition: { shapes: [isolate], at: 0s, lasting: 1s }
   - clock: { nodes: [n1], skews: [{ offset: { by: -2h } }], at: 1s, lasting: 1s }
   - pause: { nodes: [n3], at: 2s, lasting: 500ms }
-  - disk: { nodes: [n2], trouble: { slow-syncs: 10ms }, at: 3s, lasting: 1s }
+  - disk: { nodes: [n2], error: { slow-syncs: 10ms }, at: 3s, lasting: 1s }
   - out-of-files: { nodes: [n1], at: 4s, lasting: 500ms }
   - power-loss: { at-once: all, at: 5s, lasting: 200ms }
   - wipe: { nodes: [n2], at: 8s, lasting: 200ms }

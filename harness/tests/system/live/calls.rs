@@ -152,10 +152,7 @@ workloads: [{ workload: { register: { keys: 20 } }, clients: 8, rate: 100, timeo
     );
     let script = include_str!("every_fault.sh");
     for entry in harness::plan::fault::catalogue() {
-        assert_has(
-            &format!("{script}{MEMBERSHIP}"),
-            &format!(" {}", checker::display_name::fault(entry.kind)),
-        );
+        assert_has(&format!("{script}{MEMBERSHIP}"), &format!(" {}", entry.kind));
     }
     // The command without an effect makes the run unknown.
     up(&workspace, "faults.yaml", script, 2);

@@ -41,7 +41,7 @@ fn the_textbook_tradeoffs_are_measured() {
     let known = sweep
         .cells
         .iter()
-        .filter(|cell| cell.promises.iter().all(|it| it.verdict != Verdict::Unknown));
+        .filter(|cell| cell.properties.iter().all(|it| it.verdict != Verdict::Unknown));
     assert_eq!(sweep.cells.len(), 6);
     assert_eq!(
         rows("costs").len() + rows("availability").len() + rows("carts").len(),

@@ -33,7 +33,7 @@ phases: { warm-up: 500ms, faults: 500ms, recovery: 0s, quiesce: 30s }
 
 /// Sweeps `table.yaml` under a partition. A busy machine may fail its baseline, but nothing else.
 fn partition(scratch: &Scratch, runs: &str) {
-    let line = format!("sweep table.yaml --fault cut --lasting 3s --seeds 1 --runs {runs}");
+    let line = format!("sweep table.yaml --fault partition --lasting 3s --seeds 1 --runs {runs}");
     let output = scratch.command(&line).output().unwrap();
     let baseline_fails = String::from_utf8_lossy(&output.stdout).contains("? fails");
     assert_eq!(output.status.code(), Some(if baseline_fails { 2 } else { 0 }), "{output:?}");
@@ -55,7 +55,7 @@ fn a_cut_shows_the_choice_between_consistency_and_availability() {
         let answers = cell.clients.iter().map(|it| (it.side, it.writes.latency_us.count > 0));
         let expected = [(Side::NoFault, true), (Side::Majority, true), (Side::Minority, is_weak)];
         assert_eq!(answers.collect::<Vec<_>>(), expected);
-        let promise = cell.promises.iter().find(|it| it.name == "stale-reads").unwrap();
+        let promise = cell.properties.iter().find(|it| it.name == "stale-reads").unwrap();
         assert_eq!(
             (promise.verdict == Verdict::Invalid, promise.is_guaranteed()),
             (is_weak, !is_weak)
@@ -91,7 +91,7 @@ fn a_cut_shows_the_choice_between_consistency_and_availability() {
 fn a_printed_table_can_be_run_and_an_interrupted_sweep_leaves_its_page() {
     let scratch = Scratch::new();
     scratch.write("table.yaml", &scratch.schism("sweep --nodes 3 --rate 100 --print", 0));
-    scratch.interrupt("sweep table.yaml --fault calm,kill --lasting 100ms", "1/54");
+    scratch.interrupt("sweep table.yaml --fault none,kill --lasting 100ms", "1/54");
     let sweep = result(&scratch);
     assert_eq!((sweep.runs + sweep.missing_runs, sweep.cells.len()), (54, sweep.runs));
     assert!(scratch.read("runs/sweep/latest/report.html").contains("The sweep is incomplete"));

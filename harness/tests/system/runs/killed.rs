@@ -63,13 +63,13 @@ faults:
   - kill: { every: 400ms, lasting: 600ms }
   - restart: { every: 400ms, lasting: 600ms }
   - pause: { every: 400ms, lasting: 600ms }
-  - storm: { every: 400ms, lasting: 600ms }
+  - crash-loop: { every: 400ms, lasting: 600ms }
   - slow-start: { every: 400ms, lasting: 600ms }
   - power-loss: { every: 400ms, lasting: 600ms }
-  - disk: { trouble: { failing-syncs: 0.1 }, every: 400ms, lasting: 600ms }
+  - disk: { error: { failing-syncs: 0.1 }, every: 400ms, lasting: 600ms }
   - crash-at: { points: [log-written, log-synced], every: 400ms, lasting: 600ms }
   - out-of-files: { every: 400ms, lasting: 600ms }
-  - damage: { every: 200ms, lasting: 600ms }
+  - corruption: { every: 200ms, lasting: 600ms }
   - wipe: { every: 200ms, lasting: 600ms }
   - reconfigure: { keyspaces: { register: { r: 3 } }, every: 400ms, lasting: 600ms }
   - swap-disks: { every: 400ms, lasting: 600ms }

@@ -43,7 +43,7 @@ fn assert_exit_code(here: &Workspace, file: &str, code: i32) {
 fn a_plan_whose_fault_has_no_effect_is_unknown_in_every_command() {
     let here = Workspace::new();
     // The client writes nothing, so there is no fsync to slow down.
-    let fault = "faults: [{ disk: { trouble: { slow-syncs: 1ms }, at: 2500ms, lasting: 10ms } }]";
+    let fault = "faults: [{ disk: { error: { slow-syncs: 1ms }, at: 2500ms, lasting: 10ms } }]";
     here.write("idle.yaml", &(here.read("good.yaml").replace("faults: 0s", "faults: 3s") + fault));
     let found = explore(&here, "idle.yaml");
     assert_eq!((found.valid, found.undecided.len()), (0, 1), "{found:?}");

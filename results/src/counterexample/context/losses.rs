@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use super::KeyContext;
 use crate::text::table::Table;
-use crate::text::{display_name, printable, quantity};
+use crate::text::{printable, quantity};
 
-const LOSSES: [&str; 2] = [AnomalyKind::LostAcknowledgedWrite.id(), AnomalyKind::LostElement.id()];
+const LOSSES: [&str; 2] =
+    [AnomalyKind::LostAcknowledgedWrite.name(), AnomalyKind::LostElement.name()];
 const ROWS_MAX: usize = 12;
 
 /// The lost updates of a run, in groups. Each key counts with the update of its counterexample.
@@ -144,6 +145,6 @@ fn active_faults(faults: &[FaultWindow], time: u64) -> Option<Vec<String>> {
     let begun: Vec<_> = faults.iter().filter(|it| it.asked.is_some_and(|at| at <= time)).collect();
     let active =
         begun.iter().filter(|it| it.begin.is_some() && it.end.is_none_or(|end| time < end));
-    let kinds = active.filter(|it| it.kind != "scenario").map(|it| display_name::fault(&it.kind));
+    let kinds = active.filter(|it| it.kind != "scenario").map(|it| it.kind.as_str());
     (!begun.is_empty()).then(|| kinds.unique().map(str::to_owned).collect())
 }

@@ -21,9 +21,9 @@ use super::anomalies::{ON_A_PAGE, Selection};
 
 /// The anomalies in which a read has missed an acknowledged update.
 pub(super) const MISSED_UPDATES: [&str; 3] = [
-    AnomalyKind::StaleRead.id(),
-    AnomalyKind::LostAcknowledgedWrite.id(),
-    AnomalyKind::LostElement.id(),
+    AnomalyKind::StaleRead.name(),
+    AnomalyKind::LostAcknowledgedWrite.name(),
+    AnomalyKind::LostElement.name(),
 ];
 const INDETERMINATE_MAX: usize = 4;
 

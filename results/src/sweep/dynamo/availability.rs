@@ -11,7 +11,6 @@ use crate::sweep::place::Place;
 use crate::sweep::samples::Stage;
 use crate::sweep::served::Tile;
 use crate::sweep::{Cell, Clients, Service, Side};
-use crate::text::display_name::sweep_fault;
 
 /// Operations on a key share its replicas, and about this many count towards the same figure.
 const CORRELATED_OPERATIONS: u64 = 2;
@@ -72,7 +71,7 @@ impl Availability {
         let stale = cell.stale_reads();
         Availability {
             keyspace: runs.keyspace,
-            fault: sweep_fault(&cell.fault).to_owned(),
+            fault: cell.fault.clone(),
             sides: served(None),
             stale: correlated(stale.count, stale.total),
             detection: setup.detection_ms.map(|_| Detection {

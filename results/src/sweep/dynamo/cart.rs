@@ -12,7 +12,6 @@ use serde::Serialize;
 use super::availability::clients_of_live_nodes;
 use super::convergence::time_to_quiescence;
 use super::{Keyspace, Runs, Share};
-use crate::text::display_name::sweep_fault;
 use crate::text::wording;
 
 /// The carts of one keyspace.
@@ -56,7 +55,7 @@ impl Cart {
         let adds = clients_of_live_nodes(runs.cell).map(|it| it.writes).collect_vec();
         Cart {
             keyspace: runs.keyspace,
-            fault: sweep_fault(&runs.cell.fault).to_owned(),
+            fault: runs.cell.fault.clone(),
             lost_without_fault: Share::correlated(before.lost, before.items, before.carts),
             lost_with_fault: Share::correlated(during.lost, during.items, during.carts),
             reads_with_siblings: Share::correlated(

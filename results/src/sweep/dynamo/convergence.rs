@@ -12,7 +12,6 @@ use itertools::Itertools as _;
 use serde::Serialize;
 
 use super::Runs;
-use crate::text::display_name::sweep_fault;
 
 /// The time from the start of healing until all replicas agreed.
 #[derive(Debug, Serialize)]
@@ -26,7 +25,7 @@ pub(super) struct Convergence {
 
 /// Returns the times for each type of quorum and each fault, from the runs that can show them.
 pub(super) fn measure(keyspaces: &[&Runs<'_>], settle: Duration) -> Vec<Convergence> {
-    let name = |it: &Runs<'_>| (it.keyspace.quorum(), sweep_fault(&it.cell.fault).to_owned());
+    let name = |it: &Runs<'_>| (it.keyspace.quorum(), it.cell.fault.clone());
     let rows = keyspaces.iter().map(|it| name(it)).unique().filter_map(|row| {
         let clusters = keyspaces.iter().filter(|it| name(it) == row).unique_by(|it| &it.cell.runs);
         let histories = clusters.flat_map(|it| &it.histories).filter(|it| shows_time(it));
@@ -76,7 +75,7 @@ fn local_reads(history: &History) -> impl Iterator<Item = &Operation> {
 
 /// Returns when the healing began, if the fault had an effect.
 fn healing(history: &History) -> Option<u64> {
-    let fault = history.faults().pop().filter(|it| it.bit)?;
+    let fault = history.faults().pop().filter(|it| it.took_effect)?;
     fault.recalled.or(fault.end)
 }
 

@@ -39,7 +39,6 @@ pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
 use super::{Cell, PropertyVerdict, Samples, Share, Sweep};
 use crate::directory::{RunDirectory, write_report};
 use crate::report::files::{RenderError, json, load_history};
-use crate::text::display_name::sweep_fault;
 use crate::text::quantity::counted;
 
 /// The version of `dynamo.json` that this release writes.
@@ -121,7 +120,7 @@ impl Tradeoffs {
         });
         let losses = registers
             .filter(|it| is_violated(it.1, "lost-writes"))
-            .map(|(keyspace, cell)| Loss { keyspace, fault: sweep_fault(&cell.fault).to_owned() });
+            .map(|(keyspace, cell)| Loss { keyspace, fault: cell.fault.clone() });
         let mut tradeoffs = Tradeoffs {
             format: FORMAT,
             setup: setup.clone(),
@@ -254,11 +253,11 @@ fn suffice(shares: Vec<Share>) -> bool {
 }
 
 fn is_violated(cell: &Cell, checker: &str) -> bool {
-    cell.promises.iter().any(|it| it.name == checker && it.verdict == Verdict::Invalid)
+    cell.properties.iter().any(|it| it.name == checker && it.verdict == Verdict::Invalid)
 }
 
 fn is_unknown(cell: &Cell) -> bool {
-    cell.promises.iter().any(|it| it.verdict == Verdict::Unknown)
+    cell.properties.iter().any(|it| it.verdict == Verdict::Unknown)
 }
 
 /// Describes the runs that are missing, and the cells that support no conclusion.
@@ -269,7 +268,7 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
     }
     let mut problems: BTreeMap<&str, Vec<&Cell>> = BTreeMap::new();
     for cell in &sweep.cells {
-        let problem = if cell.promises.iter().any(PropertyVerdict::contradicts_theory) {
+        let problem = if cell.properties.iter().any(PropertyVerdict::contradicts_theory) {
             "A guaranteed property was violated"
         } else if is_violated(cell, "convergence") {
             "The replicas had not converged after `phases.quiesce`"
@@ -285,10 +284,7 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
     for (problem, cells) in problems {
         let count = counted(cells.len() as u64, "cell");
         let Cell { keyspace, fault, .. } = cells[0];
-        gaps.push(format!(
-            "{problem} in {count}, first in {keyspace} (fault: {}).",
-            sweep_fault(fault)
-        ));
+        gaps.push(format!("{problem} in {count}, first in {keyspace} (fault: {}).", fault));
     }
     gaps
 }

@@ -183,10 +183,10 @@ fn a_loss_in_an_unknown_cell_is_named_and_never_denied() {
         let cell = json!({
             "configuration": "strict", "fault": "kill", "keyspace": "strict-r2-w2", "runs": [],
             "worst_run": "", "clients": [], "fell_behind": false,
-            "promises": [property("stale-reads", "unknown"), property("lost-writes", verdict)],
+            "properties": [property("stale-reads", "unknown"), property("lost-writes", verdict)],
         });
         let sweep = serde_json::from_value(json!({
-            "format": 1, "repeat": "", "started": "2020-01-01T00:00:00Z", "duration_ms": 0, "jobs": 1,
+            "format": 2, "repeat": "", "started": "2020-01-01T00:00:00Z", "duration_ms": 0, "jobs": 1,
             "runs": 1, "missing_runs": 0, "configurations": [], "faults": [], "cells": [cell],
         }));
         let setup = external(&[[2, 2]]).setup;

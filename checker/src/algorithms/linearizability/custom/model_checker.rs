@@ -165,7 +165,7 @@ fn to_anomaly(counterexample: &Counterexample, ledger: &Ledger, numbers: &[u32])
     let definitions: Vec<String> = witness.iter().zip(&counterexample.rows).map(define).collect();
     let explanation = counterexample.explanation.join(" ");
     Anomaly {
-        name: AnomalyKind::NotLinearizable.id().to_owned(),
+        name: AnomalyKind::NotLinearizable.name().to_owned(),
         key: witness.first().and_then(|operation| operation.key.clone()),
         because: format!("Let {}. {explanation}", enumerate(&definitions)),
         witness,

@@ -28,7 +28,7 @@ impl<'h> QueueHistory<'h> {
                 let sentence = format!(
                     "Then {value} was enqueued once. However it was dequeued 2 times: a contradiction."
                 );
-                witness.anomaly(AnomalyKind::DoubleDequeue.id(), &sentence)
+                witness.anomaly(AnomalyKind::DoubleDequeue.name(), &sentence)
             }
             Violation::Overtaking { enqueue, dequeue } => {
                 self.explain_blocked(ledger, Some(enqueue), dequeue)
@@ -73,10 +73,10 @@ impl<'h> QueueHistory<'h> {
         );
         let name = match blockers[..] {
             [blocker] if enqueue.is_some() && blocker.delivery().is_some() => {
-                AnomalyKind::ReorderedDequeue.id()
+                AnomalyKind::ReorderedDequeue.name()
             }
-            [_] => AnomalyKind::LostElement.id(),
-            _ => AnomalyKind::NotLinearizable.id(),
+            [_] => AnomalyKind::LostElement.name(),
+            _ => AnomalyKind::NotLinearizable.name(),
         };
         let (reasons, dequeue) = (reasons.join("; "), label(dequeue));
         let sentence = format!(

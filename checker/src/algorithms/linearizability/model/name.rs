@@ -57,11 +57,6 @@ impl ModelName {
             ModelName::Mutex => "mutex",
         }
     }
-
-    /// Returns another name that is accepted for the model, if there is one.
-    pub fn alias(self) -> Option<&'static str> {
-        (self == ModelName::FifoQueue).then_some("queue")
-    }
 }
 
 impl std::fmt::Display for ModelName {
@@ -83,7 +78,7 @@ impl FromStr for ModelName {
     type Err = NoSuchModel;
 
     fn from_str(name: &str) -> Result<ModelName, NoSuchModel> {
-        let same = |model: &&ModelName| model.name() == name || model.alias() == Some(name);
+        let same = |model: &&ModelName| model.name() == name;
         ModelName::ALL.iter().find(same).copied().ok_or_else(|| NoSuchModel(name.to_owned()))
     }
 }

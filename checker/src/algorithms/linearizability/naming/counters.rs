@@ -49,9 +49,9 @@ impl Explained for Counter {
             if let Some(fewer) = fewest_below(witness, interval, sum) {
                 return self.named(&fewer);
             }
-            (AnomalyKind::CounterBelowItsAdds.id(), format!("at least {}", least + initial))
+            (AnomalyKind::CounterBelowItsAdds.name(), format!("at least {}", least + initial))
         } else if sum > most {
-            (AnomalyKind::CounterAboveItsAdds.id(), format!("at most {}", most + initial))
+            (AnomalyKind::CounterAboveItsAdds.name(), format!("at most {}", most + initial))
         } else {
             return None;
         };

@@ -182,11 +182,11 @@ impl OverwrittenRead<'_> {
     fn name(&self) -> &'static str {
         let is_known = |source: Seen<'_>| source.returned < self.between.returned;
         match self.reader.call {
-            Call::Cas(..) => AnomalyKind::LostUpdate.id(),
+            Call::Cas(..) => AnomalyKind::LostUpdate.name(),
             _ if !is_read(&self.between.call) || self.source.is_some_and(is_known) => {
-                AnomalyKind::StaleRead.id()
+                AnomalyKind::StaleRead.name()
             }
-            _ => AnomalyKind::NewOldInversion.id(),
+            _ => AnomalyKind::NewOldInversion.name(),
         }
     }
 }

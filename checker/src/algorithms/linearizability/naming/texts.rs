@@ -73,7 +73,7 @@ fn missing(
         append = cast.label(append),
         read = cast.label(read),
     );
-    Some(witness.anomaly(AnomalyKind::StaleRead.id(), &sentence))
+    Some(witness.anomaly(AnomalyKind::StaleRead.name(), &sentence))
 }
 
 fn duplicated(
@@ -94,7 +94,7 @@ fn duplicated(
         cast.label(read),
         piece = witness.ledger.value(*piece),
     );
-    Some(witness.anomaly(AnomalyKind::DuplicatedAppend.id(), &sentence))
+    Some(witness.anomaly(AnomalyKind::DuplicatedAppend.name(), &sentence))
 }
 
 fn reordered(
@@ -118,7 +118,7 @@ fn reordered(
         witness.ledger.value(*two),
         witness.ledger.value(*one),
     );
-    Some(witness.anomaly(AnomalyKind::ReorderedAppends.id(), &sentence))
+    Some(witness.anomaly(AnomalyKind::ReorderedAppends.name(), &sentence))
 }
 
 fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) -> Option<Anomaly> {
@@ -133,7 +133,7 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.before(one, two),
             cast.label(two),
         );
-        (AnomalyKind::NewOldInversion.id(), sentence)
+        (AnomalyKind::NewOldInversion.name(), sentence)
     } else if !shown.starts_with(other) && !other.starts_with(shown) {
         let sentence = format!(
             "Then of {} and {} one comes before the other, and what it shows stays at the beginning. \
@@ -141,7 +141,7 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.label(one),
             cast.label(two),
         );
-        (AnomalyKind::IncomparableReads.id(), sentence)
+        (AnomalyKind::IncomparableReads.name(), sentence)
     } else {
         return None;
     };

@@ -71,19 +71,19 @@ impl Violation {
             is(observer, Function::Read),
             is(ended, Function::Read),
         ) {
-            (false, _) => AnomalyKind::LostUpdate.id(),
-            (true, false) => AnomalyKind::StaleRead.id(),
-            (true, true) => AnomalyKind::NewOldInversion.id(),
+            (false, _) => AnomalyKind::LostUpdate.name(),
+            (true, false) => AnomalyKind::StaleRead.name(),
+            (true, true) => AnomalyKind::NewOldInversion.name(),
         };
         match &self.proof {
-            Proof::Unwritten { failed: Some(_), .. } => AnomalyKind::AbortedRead.id(),
+            Proof::Unwritten { failed: Some(_), .. } => AnomalyKind::AbortedRead.name(),
             Proof::Unwritten { finder, .. } if is(*finder, Function::Cas) => {
-                AnomalyKind::CasOfValueNeverWritten.id()
+                AnomalyKind::CasOfValueNeverWritten.name()
             }
-            Proof::Unwritten { .. } => AnomalyKind::ReadOfValueNeverWritten.id(),
-            Proof::Future { .. } => AnomalyKind::ReadFromFuture.id(),
-            Proof::Cycle => AnomalyKind::Cycle.id(),
-            Proof::Swapped { .. } => AnomalyKind::LostUpdate.id(),
+            Proof::Unwritten { .. } => AnomalyKind::ReadOfValueNeverWritten.name(),
+            Proof::Future { .. } => AnomalyKind::ReadFromFuture.name(),
+            Proof::Cycle => AnomalyKind::Cycle.name(),
+            Proof::Swapped { .. } => AnomalyKind::LostUpdate.name(),
             Proof::Replaced { ended, reader, .. } => seen(*reader, *ended),
             Proof::Torn(torn) => seen(torn.observer, torn.ended),
         }

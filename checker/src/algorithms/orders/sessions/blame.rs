@@ -146,7 +146,7 @@ fn in_order(promises: impl Iterator<Item = SessionGuarantee>) -> Vec<SessionGuar
 fn name(promises: &[SessionGuarantee]) -> String {
     let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
     if names.is_empty() {
-        AnomalyKind::CyclicVersionOrder.id().to_owned()
+        AnomalyKind::CyclicVersionOrder.name().to_owned()
     } else {
         names.join(" + ")
     }

@@ -44,10 +44,10 @@ impl SessionGuarantee {
     /// Returns the guarantee's established name.
     pub fn name(self) -> &'static str {
         match self {
-            SessionGuarantee::ReadYourWrites => AnomalyKind::ReadYourWrites.id(),
-            SessionGuarantee::MonotonicReads => AnomalyKind::MonotonicReads.id(),
-            SessionGuarantee::MonotonicWrites => AnomalyKind::MonotonicWrites.id(),
-            SessionGuarantee::WritesFollowReads => AnomalyKind::WritesFollowReads.id(),
+            SessionGuarantee::ReadYourWrites => AnomalyKind::ReadYourWrites.name(),
+            SessionGuarantee::MonotonicReads => AnomalyKind::MonotonicReads.name(),
+            SessionGuarantee::MonotonicWrites => AnomalyKind::MonotonicWrites.name(),
+            SessionGuarantee::WritesFollowReads => AnomalyKind::WritesFollowReads.name(),
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::algorithms::isolation::amount::Amount;
 use crate::histories::prose::{count, steps};
 use crate::ledger::{Datum, Ledger};
 
-pub(super) const UNEXPECTED: &str = AnomalyKind::UnexpectedAccount.id();
+pub(super) const UNEXPECTED: &str = AnomalyKind::UnexpectedAccount.name();
 
 fn name(ledger: &Ledger, account: Datum) -> String {
     steps::key(&ledger.value(account))
@@ -23,7 +23,7 @@ pub(super) fn wrong_row(
     let mut seen = BTreeSet::new();
     for (account, balance) in rows(ledger, read.entry) {
         if balance.is_nil() {
-            return Some((AnomalyKind::NilBalance.id(), "nil in place of a balance".to_owned()));
+            return Some((AnomalyKind::NilBalance.name(), "nil in place of a balance".to_owned()));
         }
         let Some(account) = account else { continue };
         let name = || name(ledger, account);
@@ -35,7 +35,7 @@ pub(super) fn wrong_row(
         }
         if !seen.insert(account) {
             return Some((
-                AnomalyKind::DuplicateAccount.id(),
+                AnomalyKind::DuplicateAccount.name(),
                 format!("the account {} twice", name()),
             ));
         }

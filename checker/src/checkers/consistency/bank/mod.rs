@@ -82,7 +82,7 @@ impl Bank {
         let overdrawn = reads.iter().find(|read| read.lowest.is_overdrawn());
         let forbidden = overdrawn.filter(|_| self.overdrafts == Overdrafts::Forbidden);
         let negative = forbidden.map(|read| {
-            anomaly(ledger, AnomalyKind::NegativeBalance.id(), &[read], |labels| {
+            anomaly(ledger, AnomalyKind::NegativeBalance.name(), &[read], |labels| {
                 let lowest = read.lowest;
                 format!(
                     "{} shows a balance of {lowest}, although no transfer may overdraw an account.",
@@ -148,7 +148,7 @@ impl Bank {
         let right = right.or(self.setup.total.is_none().then_some(usual));
         let witness: Vec<&BalanceRead> = [wrong].into_iter().chain(right).collect();
         let others = reads.len() - counts.get(&expected).copied().unwrap_or_default();
-        Some(anomaly(ledger, AnomalyKind::WrongTotal.id(), &witness, |labels| {
+        Some(anomaly(ledger, AnomalyKind::WrongTotal.name(), &witness, |labels| {
             let proof = labels
                 .get(1)
                 .map_or("the bank began with".to_owned(), |right| format!("those of {right} to"));

@@ -52,7 +52,7 @@ impl Key<'_> {
             cast.label(&told[1]),
             told[0].reply().map(shorten).unwrap_or_default(),
         );
-        let (name, key) = (AnomalyKind::DuplicateId.id().to_owned(), told[0].key.clone());
+        let (name, key) = (AnomalyKind::DuplicateId.name().to_owned(), told[0].key.clone());
         Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
     }
 }

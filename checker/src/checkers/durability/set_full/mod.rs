@@ -37,7 +37,7 @@ use crate::verdict::obligation::{Obligation, Status};
 use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 
-const LOST: &str = AnomalyKind::LostElement.id();
+const LOST: &str = AnomalyKind::LostElement.name();
 
 /// Checks every element that clients added to a set.
 pub struct SetFull {
@@ -245,7 +245,7 @@ fn missed(element: &Element<'_>, more: usize, is_lost: bool) -> Option<Anomaly> 
     };
     let fate = if is_lost { "lost" } else { "stale" };
     Some(Anomaly {
-        name: if is_lost { LOST } else { AnomalyKind::StaleRead.id() }.to_owned(),
+        name: if is_lost { LOST } else { AnomalyKind::StaleRead.name() }.to_owned(),
         key: missed.key.clone(),
         witness: cast.witness(),
         because: format!(
@@ -263,7 +263,7 @@ fn doubled(element: &Element<'_>, more: usize) -> Option<Anomaly> {
     let read = told.last()?;
     let cast = LabelledOperations::new(&told);
     Some(Anomaly {
-        name: AnomalyKind::DuplicatedElement.id().to_owned(),
+        name: AnomalyKind::DuplicatedElement.name().to_owned(),
         key: read.key.clone(),
         witness: cast.witness(),
         because: format!(

@@ -9,7 +9,7 @@ use crate::checkers::objects::frontier::{Frontier, Mark};
 use crate::checkers::objects::values::show;
 use crate::ledger::Entry;
 
-pub(super) const INVERSION: &str = AnomalyKind::NewOldInversion.id();
+pub(super) const INVERSION: &str = AnomalyKind::NewOldInversion.name();
 
 /// How much of the indeterminate increments and decrements the reads have shown so far.
 pub(super) struct Observed<'h> {

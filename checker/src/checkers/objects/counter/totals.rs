@@ -113,7 +113,7 @@ fn adds_do_not_overlap(
         let reached = first.sum.low + first.own_amount;
         if sign * second.sum.low < sign * reached {
             report.add(
-                AnomalyKind::LostUpdate.id(),
+                AnomalyKind::LostUpdate.name(),
                 [first.entry, second.entry],
                 |[one, other]| {
                     let [from, to, found] =
@@ -220,7 +220,7 @@ fn explain(ledger: &Ledger, counter: &Counter<'_>, stuck: &Stuck<i128>) -> Anoma
     );
     let key = nearest[0].key.clone();
     Anomaly {
-        name: AnomalyKind::NotLinearizable.id().to_owned(),
+        name: AnomalyKind::NotLinearizable.name().to_owned(),
         key,
         witness: labelled.witness(),
         because,

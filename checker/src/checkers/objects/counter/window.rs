@@ -84,11 +84,11 @@ pub(super) fn read_is_a_possible_sum(
     let Bounds { low, high } = concurrent.bounds().shifted_by(*due_sum);
     let (low, high) = (low + indeterminate.bounds().low, high + indeterminate.bounds().high);
     let (own_name, possible) = if read.sum.high < low {
-        (AnomalyKind::CounterBelowItsAdds.id(), format!("was at least {}", counter.show(low)))
+        (AnomalyKind::CounterBelowItsAdds.name(), format!("was at least {}", counter.show(low)))
     } else if read.sum.low > high {
-        (AnomalyKind::CounterAboveItsAdds.id(), format!("was at most {}", counter.show(high)))
+        (AnomalyKind::CounterAboveItsAdds.name(), format!("was at most {}", counter.show(high)))
     } else {
-        (AnomalyKind::ImpossibleSum.id(), "could change only by whole adds".to_owned())
+        (AnomalyKind::ImpossibleSum.name(), "could change only by whole adds".to_owned())
     };
     let moment = if read.own_amount == 0 { "" } else { " before this add" };
     let (ledger, mut entries) = (report.ledger, vec![read.entry]);

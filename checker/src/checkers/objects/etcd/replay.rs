@@ -209,7 +209,7 @@ impl<'r> Replay<'_, 'r> {
         let with = if changes.is_empty() { "" } else { " with " };
         let fact = format!("revision {revision} exists{with}{}", abbreviate(&enumerate(&changes)));
         let evidence = slot.sightings.last().map_or(mark.source, |sighting| sighting.source);
-        let name = AnomalyKind::UnexplainedRevision.id();
+        let name = AnomalyKind::UnexplainedRevision.name();
         let violation = if let Some(writer) = slot.sole_writer {
             let why = if writer.call > mark.time {
                 "began after that revision"
@@ -233,7 +233,7 @@ fn update_explains_sightings<'r>(update: &'r Operation, slot: &Revision<'r>) -> 
             let claim = format!("has {} there", abbreviate(&describe_sighting(sighting)));
             let fact = format!("revision {} was taken", update.output.revision);
             return Err(Violation::new(
-                AnomalyKind::ConflictingRevisions.id(),
+                AnomalyKind::ConflictingRevisions.name(),
                 sighting.source,
                 claim,
             )

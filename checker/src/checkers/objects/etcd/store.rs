@@ -13,7 +13,7 @@ use crate::AnomalyKind;
 use crate::histories::etcd::{Found, Guard, Operation, Pair, Put, Range, StepType, Stored};
 use crate::histories::prose::{abbreviate, count};
 
-const GUARD: &str = AnomalyKind::WrongGuardResult.id();
+const GUARD: &str = AnomalyKind::WrongGuardResult.name();
 
 /// The state of a key: `None` if it does not exist.
 pub(super) type State<'r> = Option<Record<'r>>;
@@ -126,7 +126,7 @@ impl<'r> Store<'r> {
                 if !self.narrow(key, operation, &|state| state.is_none_or(|it| it.lease != lease)) {
                     let claim = "revoked its lease without deleting it";
                     return Err(self.contradict(
-                        AnomalyKind::RevokedLease.id(),
+                        AnomalyKind::RevokedLease.name(),
                         key,
                         operation,
                         claim,
@@ -179,9 +179,9 @@ impl<'r> Store<'r> {
     fn delete(&mut self, operation: &'r Operation, key: &'r str, deleted: i64) -> Checked<'r> {
         if !self.narrow(key, operation, &|state| i64::from(state.is_some()) == deleted) {
             let name = if deleted == 0 {
-                AnomalyKind::DeleteMissedValue.id()
+                AnomalyKind::DeleteMissedValue.name()
             } else {
-                AnomalyKind::DeleteOfAbsentValue.id()
+                AnomalyKind::DeleteOfAbsentValue.name()
             };
             return Err(self.contradict(name, key, operation, &format!("deleted {deleted}")));
         }
@@ -191,9 +191,9 @@ impl<'r> Store<'r> {
 
     fn read(&mut self, operation: &'r Operation, range: &Range, found: &'r Found) -> Checked<'r> {
         let name = match range.requested_revision() {
-            Some(_) => AnomalyKind::WrongHistoricalRead.id(),
-            None if range.end.is_empty() => AnomalyKind::WrongRead.id(),
-            None => AnomalyKind::WrongList.id(),
+            Some(_) => AnomalyKind::WrongHistoricalRead.name(),
+            None if range.end.is_empty() => AnomalyKind::WrongRead.name(),
+            None => AnomalyKind::WrongList.name(),
         };
         let pairs = found.pairs();
         let limit = if range.limit > 0 { range.limit as usize } else { usize::MAX };
@@ -245,7 +245,7 @@ impl<'r> Store<'r> {
         let from = if least == most { String::new() } else { format!("{least} to ") };
         let fact =
             format!("at revision {} the range had {from}{}", self.revision, count(most, "key"));
-        Err(Violation::new(AnomalyKind::WrongCount.id(), operation, format!("counted {counted}"))
+        Err(Violation::new(AnomalyKind::WrongCount.name(), operation, format!("counted {counted}"))
             .given(None, fact))
     }
 

@@ -119,7 +119,7 @@ fn polled_records_are_committed(report: &mut Report<'_>, contents: &Contents<'_>
     for &Record { offset, value } in &poll.records {
         contents.writers.check_origin(report, poll.entry, value);
         if contents.writers.are_unique() && contents.writers.of(value) == Some(poll.entry) {
-            report.add(AnomalyKind::PrecommittedRead.id(), [poll.entry], |[txn]| {
+            report.add(AnomalyKind::PrecommittedRead.name(), [poll.entry], |[txn]| {
                 format!("Then {txn} polled its own record at offset {offset}. However it had not committed yet")
             });
         }
@@ -143,7 +143,7 @@ fn sends_append(report: &mut Report<'_>, contents: &Contents<'_>) {
         let known =
             contents.end.reached_before(send.entry).filter(|_| report.ledger.has_real_time());
         if let Some(earlier) = own.into_iter().chain(known).find(|mark| mark.position > offset) {
-            report.add(AnomalyKind::ReorderedSends.id(), [earlier.entry, send.entry], |[first, second]| {
+            report.add(AnomalyKind::ReorderedSends.name(), [earlier.entry, send.entry], |[first, second]| {
                 format!(
                     "Then {first} has a record at offset {}. However a record that {second} sent \
                      afterwards got the lower offset {offset}",
@@ -180,7 +180,7 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
         };
         let Some(skipped) = skipped else {
             report.add(
-                AnomalyKind::NonmonotonicPoll.id(),
+                AnomalyKind::NonmonotonicPoll.name(),
                 [previous, poll.entry],
                 |[previous, poll]| {
                     format!(
@@ -193,7 +193,7 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
         let name = if contents.is_unconsumed(skipped.record.value) {
             LOST
         } else {
-            AnomalyKind::SkippedRecord.id()
+            AnomalyKind::SkippedRecord.name()
         };
         report.add(name, [previous, poll.entry, skipped.entry], |[previous, poll, source]| {
             format!(

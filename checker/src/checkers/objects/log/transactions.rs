@@ -115,7 +115,7 @@ pub(super) fn report_cycle(report: &mut Report<'_>, path: &[ReadFrom<'_>]) {
     entries.extend(path.iter().map(|edge| edge.writer));
     let is_closed = entries.first() == entries.last();
     report.add_many(
-        if is_closed { AnomalyKind::G1c.id() } else { "G1c-realtime" },
+        if is_closed { AnomalyKind::G1c.name() } else { "G1c-realtime" },
         &entries,
         &|labels| {
             let reads = labels

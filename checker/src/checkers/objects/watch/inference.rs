@@ -18,9 +18,9 @@ use crate::checkers::objects::Report;
 use crate::checkers::objects::values::show;
 use crate::ledger::{Datum, Entry};
 
-pub(super) const WRONG_READ: &str = AnomalyKind::WrongHistoricalRead.id();
-const NOTHING_TO_DELETE: &str = AnomalyKind::DeleteOfAbsentValue.id();
-const NOT_DELETED: &str = AnomalyKind::DeleteMissedValue.id();
+pub(super) const WRONG_READ: &str = AnomalyKind::WrongHistoricalRead.name();
+const NOTHING_TO_DELETE: &str = AnomalyKind::DeleteOfAbsentValue.name();
+const NOT_DELETED: &str = AnomalyKind::DeleteMissedValue.name();
 
 /// A read returns the last change up to its revision, which may be one that no watch passed.
 pub(super) fn reads_return_the_last_change<'h>(
@@ -248,9 +248,9 @@ fn report_unrequested(
         Evidence::EmptyDelete => NOT_DELETED,
         Evidence::Read => WRONG_READ,
         Evidence::Delete => NOTHING_TO_DELETE,
-        _ if late.is_some() => AnomalyKind::NonmonotonicRevision.id(),
-        _ if change.is_delete() => AnomalyKind::ReadOfValueNeverWritten.id(),
-        _ => AnomalyKind::ConflictingRevisions.id(),
+        _ if late.is_some() => AnomalyKind::NonmonotonicRevision.name(),
+        _ if change.is_delete() => AnomalyKind::ReadOfValueNeverWritten.name(),
+        _ => AnomalyKind::ConflictingRevisions.name(),
     };
     let mut others = timeline.changes.values().filter(|other| other.revision != change.revision);
     let repeated = others.find(|other| other.value == change.value).filter(|_| !change.is_delete());

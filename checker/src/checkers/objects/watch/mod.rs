@@ -108,7 +108,7 @@ fn revisions_have_one_request<'h>(
     for &Version { entry, revision, .. } in &key.acked_updates {
         let known = *requests.entry(revision).or_insert(entry);
         if known.began_at != entry.began_at {
-            report.add(AnomalyKind::ConflictingRevisions.id(), [known, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions.name(), [known, entry], |[first, second]| {
                 format!("Then {first} and {second} are separate requests. However both got revision {revision}")
             });
         }
@@ -162,7 +162,7 @@ fn events_follow_their_writes(report: &mut Report<'_>, key: &Key<'_>) {
             && let Some(time) = event.time.filter(|time| *time < write.began_at)
         {
             report.add(
-                AnomalyKind::ReadFromFuture.id(),
+                AnomalyKind::ReadFromFuture.name(),
                 [event.version.entry, write],
                 |[watch, write]| {
                     format!(
@@ -192,7 +192,7 @@ fn revisions_have_one_change<'h>(
             continue;
         };
         if is_update || known.value != change.value {
-            report.add(AnomalyKind::ConflictingRevisions.id(), [known.source, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions.name(), [known.source, entry], |[first, second]| {
                 let (known, other) = (known.describe(ledger), change.describe(ledger));
                 format!("Then {first} has {known} at revision {revision}. However {second} has {other} there too")
             });
@@ -207,7 +207,7 @@ fn transaction_reads_its_past(report: &mut Report<'_>, key: &Key<'_>, change: &C
         && let Some(read) = parse::read_revision(report.ledger, write)
         && read > change.revision
     {
-        report.add(AnomalyKind::ReadFromFuture.id(), [write, change.source], |[write, _]| {
+        report.add(AnomalyKind::ReadFromFuture.name(), [write, change.source], |[write, _]| {
             format!(
                 "Then {write} read at revision {read}. However it committed by revision {}",
                 change.revision
@@ -259,9 +259,9 @@ fn revisions_follow_real_time(report: &mut Report<'_>, key: &Key<'_>, revisions:
         let is_own_event =
             reached.position == update.revision && is_watch(report.ledger, reached.entry);
         let name = if is_own_event {
-            AnomalyKind::ReadFromFuture.id()
+            AnomalyKind::ReadFromFuture.name()
         } else {
-            AnomalyKind::NonmonotonicRevision.id()
+            AnomalyKind::NonmonotonicRevision.name()
         };
         report.add(name, [reached.entry, update.entry], |[earlier, later]| {
             format!(

@@ -38,7 +38,7 @@ pub(super) fn events_describe_the_previous_value(
         let replaced = last.filter(|change| !change.is_delete());
         let (name, claim) = if event.is_create == Some(replaced.is_some()) {
             (
-                AnomalyKind::WrongCreateFlag.id(),
+                AnomalyKind::WrongCreateFlag.name(),
                 if replaced.is_some() { "nothing" } else { "a value" }.to_owned(),
             )
         } else if let Some(previous) = event.previous
@@ -47,7 +47,7 @@ pub(super) fn events_describe_the_previous_value(
             let revision = previous.revision.map(|revision| format!(" of revision {revision}"));
             let version = previous.writes.map(|writes| format!(" in version {writes}"));
             let details: String = revision.into_iter().chain(version).collect();
-            (AnomalyKind::WrongPreviousValue.id(), show(ledger, previous.value) + &details)
+            (AnomalyKind::WrongPreviousValue.name(), show(ledger, previous.value) + &details)
         } else {
             continue;
         };

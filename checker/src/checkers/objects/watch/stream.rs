@@ -8,9 +8,9 @@ use super::parse::{Event, Notification, Watch};
 use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 
-const NONMONOTONIC: &str = AnomalyKind::NonmonotonicWatch.id();
-pub(super) const EARLY_PROGRESS: &str = AnomalyKind::EarlyProgressNotification.id();
-pub(super) const MISSED: &str = AnomalyKind::MissedEvent.id();
+const NONMONOTONIC: &str = AnomalyKind::NonmonotonicWatch.name();
+pub(super) const EARLY_PROGRESS: &str = AnomalyKind::EarlyProgressNotification.name();
+pub(super) const MISSED: &str = AnomalyKind::MissedEvent.name();
 
 /// The name of an anomaly, and the sentences that follow "Then WATCH".
 struct Violation {
@@ -38,14 +38,14 @@ fn events_match_the_request(watch: &Watch<'_>) -> Option<Violation> {
     if let Some(Event { key, .. }) = watch.events().find(|event| !watch.matches(event.key)) {
         let explanation =
             format!("asked for {:?}. However it received an event of {key:?}", watch.key);
-        return Some(Violation { name: AnomalyKind::EventOfAnotherKey.id(), explanation });
+        return Some(Violation { name: AnomalyKind::EventOfAnotherKey.name(), explanation });
     }
     let early = watch.events().find(|event| event.version.revision < watch.start)?;
     let explanation = format!(
         "asked for revision {}. However it received an event for {}",
         watch.start, early.version.revision
     );
-    Some(Violation { name: AnomalyKind::EventBeforeStart.id(), explanation })
+    Some(Violation { name: AnomalyKind::EventBeforeStart.name(), explanation })
 }
 
 fn revisions_are_ordered(watch: &Watch<'_>) -> Option<Violation> {
@@ -94,7 +94,7 @@ fn revisions_are_atomic(watch: &Watch<'_>) -> Option<Violation> {
         "must receive the events of revision {} together. However they came in two responses",
         split.version.revision
     );
-    Some(Violation { name: AnomalyKind::SplitRevision.id(), explanation })
+    Some(Violation { name: AnomalyKind::SplitRevision.name(), explanation })
 }
 
 /// Finds a missing event even if no other operation saw its change.

@@ -133,7 +133,7 @@ fn who_answers_only_where_a_majority_is_keeps_the_one_promise_and_not_the_other(
     );
     let (verdict, _, names) = consistent().total();
     assert_eq!(verdict, Verdict::Invalid);
-    assert_eq!(names, ["no answer where one is owed"]);
+    assert_eq!(names, ["availability violation"]);
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn a_majority_that_refuses_too_owes_its_clients_an_answer() {
     }
     script.replicas("k:1", &ALL);
     let (verdict, _, names) = script.majority();
-    assert_eq!((verdict, names), (Verdict::Invalid, vec!["no answer where one is owed".into()]));
+    assert_eq!((verdict, names), (Verdict::Invalid, vec!["availability violation".into()]));
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn a_timeout_now_and_then_is_no_refusal_but_a_key_that_is_always_refused_is() {
     script.ask("n1", "ok");
     script.ask("n1", "ok");
     (0..5).for_each(|step| script.write(2000 + step, 5, "n1", "k:2", "fail"));
-    assert_eq!(script.total().2, ["no answer where one is owed"]);
+    assert_eq!(script.total().2, ["availability violation"]);
 }
 
 /// Records that an fsync took `ms` milliseconds.
@@ -186,8 +186,8 @@ fn slow_disk(mut script: Script, ms: u64) -> Script {
 fn what_a_starved_machine_left_unanswered_tells_nothing_and_what_was_answered_does() {
     let mut script = available();
     (0..6).for_each(|step| script.write(2000 + step, 100, "n1", "k:1", "info"));
-    assert_eq!(script.total().2, ["no answer where one is owed"]);
-    assert_eq!(slow_disk(script.clone(), 12).total().2, ["no answer where one is owed"]);
+    assert_eq!(script.total().2, ["availability violation"]);
+    assert_eq!(slow_disk(script.clone(), 12).total().2, ["availability violation"]);
     let script = slow_disk(script, 700);
     let (verdict, summary, names) = script.total();
     assert_eq!((verdict, names), (Verdict::Unknown, vec![]), "{summary}");

@@ -33,7 +33,7 @@ fn crashes_have_the_same_signature_only_if_they_have_the_same_cause() {
             "node": format!("n{run}"),
             "status": "was killed by signal 11 (SIGSEGV)",
             "cause": cause.map(|it| it.replace('#', &run.to_string())),
-            "last words": "serving".repeat(run as usize),
+            "last output": "serving".repeat(run as usize),
         });
         let event = serde_json::json!({"time": run, "process": "nemesis", "type": "info", "f": "crash", "value": value});
         Crashes::signature(&judged(&format!("{event}\n")).anomalies[0].because).unwrap()

@@ -14,7 +14,7 @@ fn struck(fault: u64, bit: bool) -> String {
     [("begin", ""), ("end", more.as_str())].map(|(f, more)| event(fault, "info", f, more)).concat()
 }
 
-fn called_off(fault: u64) -> String {
+fn cancellation(fault: u64) -> String {
     let why = ",\"evidence\":{\"called off\":\"n1 lags\"},\"bit\":false";
     event(fault, "invoke", "begin", "") + &event(fault, "info", "end", why)
 }
@@ -27,7 +27,7 @@ fn judged(lines: &str) -> (Verdict, String) {
 
 #[test]
 fn a_fault_called_off_is_excused_where_another_of_its_kind_has_bitten() {
-    let (verdict, summary) = judged(&(struck(1, true) + &called_off(2)));
+    let (verdict, summary) = judged(&(struck(1, true) + &cancellation(2)));
     assert_eq!(verdict, Verdict::Valid, "{summary}");
     assert_eq!(summary, "2 faults: 1 took effect, left evidence and ended, 1 cancelled");
 }
@@ -35,7 +35,7 @@ fn a_fault_called_off_is_excused_where_another_of_its_kind_has_bitten() {
 #[test]
 fn a_change_that_was_not_completed_is_never_excused() {
     for bit in [false, true] {
-        let end = format!(r#","evidence":{{"not complete":"n1 refuses"}},"bit":{bit}"#);
+        let end = format!(r#","evidence":{{"not complete":"n1 refuses"}},"took effect":{bit}"#);
         let last = event(3, "info", "begin", "") + &event(3, "info", "end", &end);
         let (verdict, summary) = judged(&(struck(1, true) + &struck(2, true) + &last));
         assert_eq!(verdict, Verdict::Unknown, "{summary}");
@@ -48,10 +48,10 @@ fn a_change_that_was_not_completed_is_never_excused() {
 
 #[test]
 fn a_kind_of_which_all_were_called_off_shows_nothing() {
-    let (verdict, summary) = judged(&(called_off(1) + &called_off(2)));
+    let (verdict, summary) = judged(&(cancellation(1) + &cancellation(2)));
     assert_eq!(verdict, Verdict::Unknown);
     assert!(summary.contains("none of its kind took effect: n1 lags"), "{summary}");
-    assert_eq!(judged(&(struck(1, false) + &called_off(2))).0, Verdict::Unknown);
+    assert_eq!(judged(&(struck(1, false) + &cancellation(2))).0, Verdict::Unknown);
 }
 
 #[test]

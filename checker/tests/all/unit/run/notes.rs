@@ -106,7 +106,7 @@ fn a_malformed_note_that_a_verdict_depends_on_is_named_in_an_unknown_finding() {
         r#"phase {"phase":7}"#,
         r#"probe {"keyspace":"set","operation":"read","error":11}"#,
         r#"probe {"operation":"read","error":"refused"}"#,
-        r#"quiesce {"at rest":"false"}"#,
+        r#"quiesce {"quiescent":"false"}"#,
         "reaped {}",
         r#"scale {"decision":"double"}"#,
         r#"starved {"harness stall ms":-1}"#,
@@ -129,7 +129,7 @@ fn a_single_checker_is_not_valid_with_a_malformed_note_of_its_own() {
         (&checker::Quiescence, "quiesce {}", Verdict::Unknown),
     ];
     for (checker, note, verdict) in cases {
-        let history = history(&[r#"quiesce {"at rest":true}"#, note]);
+        let history = history(&[r#"quiesce {"quiescent":true}"#, note]);
         assert_eq!(checker.check(&history).verdict, verdict, "{note}");
     }
 }

@@ -12,8 +12,8 @@ fn judged(value: &str) -> (Verdict, String) {
 
 #[test]
 fn only_replicas_that_were_seen_at_rest_are_believed() {
-    assert_eq!(judged(r#"{"at rest":true}"#).0, Verdict::Valid);
-    let (verdict, why) = judged(r#"{"at rest":false,"because":"n2 believes 1 nodes down"}"#);
+    assert_eq!(judged(r#"{"quiescent":true}"#).0, Verdict::Valid);
+    let (verdict, why) = judged(r#"{"quiescent":false,"because":"n2 believes 1 nodes down"}"#);
     assert_eq!(verdict, Verdict::Unknown);
     assert!(
         why.ends_with("did not converge: n2 believes 1 nodes down [reason: not-converged]"),

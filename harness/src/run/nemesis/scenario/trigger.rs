@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use anyhow::Result;
-use checker::display_name::{Effect, object_effect};
+use checker::{Effect, object_effect};
 use checker::{Event, Function, Kind, Process};
 use logs::Watcher;
 use regex_lite::Regex;

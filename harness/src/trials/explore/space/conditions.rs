@@ -27,7 +27,7 @@ pub(super) fn add(
     // A node with a slow disk cannot be killed meanwhile, so slow the disk of a member other than the victim.
     let members = suite.node_names().into_iter().take(suite.cluster.nodes - suite.cluster.spares);
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
-    let disk = |delay| json!({ "nodes": [bystander], "trouble": { "slow-syncs": delay } });
+    let disk = |delay| json!({ "nodes": [bystander], "error": { "slow-syncs": delay } });
     let late = ("an hour late", clock("-1h"));
     let conditions = [
         ("clock of the victim", "clock", vec![late.clone(), late, ("an hour early", clock("1h"))]),

@@ -11,7 +11,6 @@ use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Space, clients, parsed};
-use crate::plan::aliases;
 use crate::plan::fault::{
     AnyFault, AtOnce, CrashKind, DiskError, FaultOptions, FaultSpec, ProcessSpec,
 };
@@ -78,7 +77,7 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
             kinds.contains(&it.kind())
                 && (it.kind() == "partition" || extent(it) as u8 >= at_once as u8)
         };
-        let kind = aliases::FAULTS.documented(kinds[0]);
+        let kind = kinds[0];
         (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
             Some(word) if !at_once.is_one() => format!("`{kind}` with `at-once: {word}`"),
             _ => format!("`{kind}`"),
@@ -91,7 +90,7 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     let is_power_loss = match fault {
         FaultSpec::CrashPoint(it) => it.by == Some(CrashKind::PowerLoss),
-        FaultSpec::Disk(it) => it.power_loss && matches!(it.trouble, DiskError::SlowSyncs(_)),
+        FaultSpec::Disk(it) => it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)),
         _ => false,
     };
     if is_power_loss {

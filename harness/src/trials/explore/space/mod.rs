@@ -34,7 +34,6 @@ pub(crate) use faults::kinds as fault_kinds;
 pub(crate) use scenarios::Opening;
 
 use crate::plan::Plan;
-use crate::plan::aliases;
 use crate::plan::fault::{AnyFault, FaultSpec, Tag};
 use crate::plan::seed::Seed;
 use crate::plan::suite::store_options::Bug;
@@ -92,7 +91,7 @@ impl Space {
                 ensure!(
                     self.nodes.iter().any(fits),
                     "`{}` of {name} needs other --nodes",
-                    aliases::FAULTS.documented(fault.kind())
+                    fault.kind()
                 );
             }
             clients::validate(suite)?;
@@ -103,7 +102,7 @@ impl Space {
             ensure!(
                 !plan.faults.is_empty(),
                 "the fault `{}` needs more nodes, or does not work with {}",
-                aliases::FAULTS.documented(kind),
+                kind,
                 self.name()
             );
         }

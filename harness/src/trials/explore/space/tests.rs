@@ -42,7 +42,7 @@ fn draw_survivable_runs(seeds: std::ops::Range<u64>) -> BTreeSet<String> {
             let forgets = recipe.values().any(|it| it == "power-loss-after-restart");
             assert_eq!(needs_overlap, r + w > n && is_strict && !forgets, "{recipe:?}");
             assert!(is_strict || plan.suite.cluster.hint_age.is_none(), "{recipe:?}");
-            assert!(w > 1 || !(has("wipe") || has("damage") || has("replace")), "{recipe:?}");
+            assert!(w > 1 || !(has("wipe") || has("corruption") || has("replace")), "{recipe:?}");
             assert!(r > 1 || !(needs_overlap && has("remove")), "{recipe:?}");
         }
         options.extend(recipe.into_values());

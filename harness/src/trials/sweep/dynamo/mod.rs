@@ -142,7 +142,7 @@ impl Experiments<'_> {
             }
         }
         ensure!(
-            fault.iter().all(|it| matches!(it, Fault::Cut | Fault::Kill)),
+            fault.iter().all(|it| matches!(it, Fault::Partition | Fault::Kill)),
             "--fault takes partition and kill here; `schism sweep --policy lww` has the others"
         );
         ensure!(
@@ -175,7 +175,7 @@ impl Experiments<'_> {
         setup.tail_shape = lan.tail_shape;
         setup.detection_ms = self.detection().map(|it| it.as_millis() as u64);
         let share = if self.is_bundled() { HEDGE_SHARE } else { 1 };
-        setup.hedge_ms = milliseconds(self.timeout(Fault::Calm) / share);
+        setup.hedge_ms = milliseconds(self.timeout(Fault::None) / share);
         setup.settle = SETTLE;
         setup.keyspaces = self.keyspaces(&setup);
         setup
@@ -208,7 +208,7 @@ impl Experiments<'_> {
     /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
     fn timeout(&self, fault: Fault) -> Duration {
         let lan = self.cluster.lan_delay().max(Duration::from_millis(10));
-        let delays = if fault == Fault::Calm { 3 * HEDGE_SHARE } else { 30 };
+        let delays = if fault == Fault::None { 3 * HEDGE_SHARE } else { 30 };
         lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
     }
 

@@ -64,7 +64,7 @@ impl Experiments<'_> {
                 if !self.is_bundled() {
                     // Before a fault, the second half is the baseline.
                     cell.warm_up =
-                        cell.suite.phases.warm_up / if fault == Fault::Calm { 1 } else { 2 };
+                        cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
                 if self.is_bundled() && setup.datacentres.is_empty() {
                     cell.ready_made = Some(fault);
@@ -112,7 +112,7 @@ impl Experiments<'_> {
     fn columns(&self, keyspace: Keyspace, setup: &Setup) -> Result<Vec<(String, Column)>> {
         let factor = if self.is_bundled() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
         let (kinds, lasting) = match keyspace.experiment {
-            Experiment::Freshness => (vec![Fault::Calm], self.lasting() * factor),
+            Experiment::Freshness => (vec![Fault::None], self.lasting() * factor),
             Experiment::Availability => (self.options.fault.clone(), self.lasting()),
             _ => (self.options.fault[..1].to_vec(), self.lasting()),
         };
@@ -127,7 +127,7 @@ impl Experiments<'_> {
             };
             let sites = &setup.datacentres;
             match column.ready_made {
-                Some(Fault::Cut) if !sites.is_empty() => {
+                Some(Fault::Partition) if !sites.is_empty() => {
                     let groups =
                         json!({ "groups": sites.iter().map(|it| &it.nodes).collect_vec() });
                     columns
@@ -159,7 +159,7 @@ impl Experiments<'_> {
         setup: &Setup,
     ) -> Result<Suite> {
         let fault = column.ready_made.expect("the column is ready-made");
-        if fault == Fault::Calm && setup.probed_nodes.is_none() && setup.nodes > setup.n {
+        if fault == Fault::None && setup.probed_nodes.is_none() && setup.nodes > setup.n {
             suite.cluster.nodes = setup.n.into();
         }
         suite.phases.warm_up = if self.is_bundled() {
@@ -211,9 +211,9 @@ impl Experiments<'_> {
         let own = self.cluster.suite.workloads.first().map(|it| it.timeout);
         // The store gives up before its client does. Another server may never answer.
         let (timeout, longest_wait) = if self.is_bundled() {
-            (self.timeout(fault) * 3, self.timeout(Fault::Cut))
+            (self.timeout(fault) * 3, self.timeout(Fault::Partition))
         } else {
-            let timeout = (self.timeout(Fault::Cut) * 3).max(own.unwrap_or_default());
+            let timeout = (self.timeout(Fault::Partition) * 3).max(own.unwrap_or_default());
             (timeout, timeout)
         };
         // Enough for all operations to time out, so that blocked clients do not lower the availability.
@@ -223,7 +223,7 @@ impl Experiments<'_> {
             "clients": (clients + nodes).next_multiple_of(nodes),
             "placement": "per-node",
             "rate": keyspace.rate,
-            "arrivals": if fault == Fault::Calm { "poisson" } else { "constant" },
+            "arrivals": if fault == Fault::None { "poisson" } else { "constant" },
             "timeout": in_milliseconds(timeout),
         })
     }

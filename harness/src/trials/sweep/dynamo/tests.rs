@@ -121,7 +121,7 @@ fn with_two_data_centres_only_global_quorums_are_guaranteed() {
         assert_eq!(setup.replicas(), [3, 2]);
         assert_eq!(guaranteed(&setup, &grid), "R=QUORUM W=QUORUM");
         let faults = grid.faults.iter().map(|it| &it.name).join(", ");
-        assert_eq!(faults, "calm, cut, east is down, west is down");
+        assert_eq!(faults, "none, partition, east is down, west is down");
     }
 }
 

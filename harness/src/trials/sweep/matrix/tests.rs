@@ -11,7 +11,7 @@ use crate::trials::sweep::Table;
 use crate::trials::sweep::tally::tests::outcome;
 
 const SMALL: &str = "\
-promises: { LIN: linearizability, NLW: lost-writes }
+properties: { LIN: linearizability, NLW: lost-writes }
 table:
   - [ row,  calm, cut ]
   - [ weak, ~,    LIN✗ two sides NLW✓ ]

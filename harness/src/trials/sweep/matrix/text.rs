@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 
 use checker::Verdict;
-use checker::display_name::pluralize;
+use checker::pluralize;
 use itertools::Itertools as _;
 use results::sweep::Expected;
 
-use crate::plan::aliases::COLUMNS;
 use crate::trials::sweep::prediction::Prediction;
 use crate::trials::sweep::{Cell, Grid, Tally};
 
@@ -21,7 +20,7 @@ const LEGEND: &str =
 /// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
 /// are left out.
 pub(crate) fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
-    let columns = grid.faults.iter().map(|it| COLUMNS.documented(&it.name));
+    let columns = grid.faults.iter().map(|it| it.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
         if row.iter().any(|(number, _)| tallies.contains_key(number)) {

@@ -188,6 +188,6 @@ fn what_is_damaged_in_a_table_is_found_and_not_served() {
                 Err(_) => refused += 1,
             }
         }
-        assert!(refused > 0, "a read must find the damage: {damage:?}");
+        assert!(refused > 0, "a read must find the corruption: {damage:?}");
     }
 }

@@ -74,7 +74,7 @@ fn a_power_loss_interrupts_an_fsync_and_the_server_does_not_see_it_fail() {
     require::fuse();
     let append = "os.write(3, bytes(100_000)); os.fsync(3); time.sleep(0.01)";
     let script = format!("exec 3>> {{{{data|quote}}}}/log; {}", serve_and_repeat(append));
-    let fault = "disk: { trouble: { slow-syncs: 1500ms }, power-loss: true, at: 0s, lasting: 2s }";
+    let fault = "disk: { error: { slow-syncs: 1500ms }, power-loss: true, at: 0s, lasting: 2s }";
     let [history, log] = run(&script, fault, 0);
     assert_has(&history, "lost 100000 unsynced bytes");
     assert!(!log.contains("Input/output error"), "{log}");
@@ -85,7 +85,7 @@ fn a_power_loss_interrupts_an_fsync_and_the_server_does_not_see_it_fail() {
 fn a_disk_fault_that_reaches_no_operation_says_so() {
     require::fuse();
     let [history, _] =
-        run(SERVE, "disk: { trouble: full, power-loss: true, at: 0s, lasting: 1s }", 2);
+        run(SERVE, "disk: { error: full, power-loss: true, at: 0s, lasting: 1s }", 2);
     assert_has(&history, "affected no operation");
     assert_has(&history, "had written nothing");
 }

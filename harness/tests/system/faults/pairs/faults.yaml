@@ -28,6 +28,6 @@ disks:
   - out-of-files: { nodes: [A] }
 # These stop a node, replace its data, change the members, or run other faults.
 unpaired:
-  [kill, restart, pause, storm, slow-start, power-loss, crash-at, damage, wipe, swap-disks, reconfigure,
+  [kill, restart, pause, crash-loop, slow-start, power-loss, crash-at, corruption, wipe, swap-disks, reconfigure,
    lose-datacentre, join, leave, remove, replace, reweigh, rollback, command, file-corruption, scenario,
    foreign-disk, leftover-node]

@@ -40,7 +40,7 @@ fn a_slow_round_ends_in_overtime_and_its_wait_at_the_limit() {
     let mut suite = scenario(1, "", "100ms", steps);
     suite["faults"][0]["scenario"]["overtime"] = "1m".into();
     let run = run(&suite, 0);
-    assert!(fault(&run, "kill").bit);
+    assert!(fault(&run, "kill").took_effect);
     assert_has(&history(&run), "full wait for 10000 operations");
 }
 

@@ -139,7 +139,7 @@ fn leave_for_user_namespace() -> Result<()> {
 
 /// Reports in which namespaces the process is, and who owns the files it creates.
 fn place(inside: &Inside) -> Result<()> {
-    say("tier", &inside.tier)?;
+    say("tier", &inside.network_mode)?;
     say("run", &inside.run)?;
     say("own_proc", inside.own_proc)?;
     say("pid", std::process::id())?;

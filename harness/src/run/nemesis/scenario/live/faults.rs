@@ -6,7 +6,6 @@ use sandbox::clock::SKEWS_MAX;
 use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
-use crate::plan::aliases;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::fault::{Act, AnyFault, FaultAct, Tag};
 use crate::plan::scenario::live::validate_together;
@@ -125,7 +124,7 @@ impl LiveScenario {
         let labels = self.labels(&|fault| {
             let act = injected(fault, nemesis);
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
-                || act.kind() == aliases::FAULTS.stored(pattern)
+                || act.kind() == pattern
                 // Every node is on some side of a partition.
                 || act.links().is_none() && act.nodes().iter().any(|it| it == pattern)
         });
@@ -183,7 +182,7 @@ impl LiveScenario {
     /// Returns `fault` with a label that no active fault has.
     fn labelled(&self, fault: &FaultStep) -> Result<FaultStep> {
         let mut fault = fault.clone();
-        if aliases::FAULTS.stored(&fault.label) == fault.spec.kind() {
+        if fault.label == fault.spec.kind() {
             fault.set_label(format!("{}-{}", fault.label, self.started().count() + 1));
         }
         if fault.label == ALL_FAULTS || self.labels(&|_| true).contains(&fault.label) {
@@ -267,7 +266,7 @@ impl LiveScenario {
             lines.push(format!("{prefix}{label}: {act}"));
             faults.push(json!({
                 "label": label,
-                "kind": aliases::FAULTS.documented(act.kind()),
+                "kind": act.kind(),
                 "nodes": act.nodes(),
                 "description": act.to_string(),
             }));
@@ -290,7 +289,7 @@ pub(super) fn recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<Call
     if let Some(ActiveFault { fault, .. }) =
         faults.iter().find_map(|it| cx.nemesis.recovering.get(it))
     {
-        let kind = aliases::FAULTS.documented(fault.act.kind());
+        let kind = fault.act.kind();
         return Ok(CallState::Waiting(format!(
             "the cluster is still recovering from {kind} {}",
             fault.act

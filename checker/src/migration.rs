@@ -1,0 +1,211 @@
+//! Reads the histories, findings and certificates of earlier releases as today's types.
+//!
+//! These files have no version number, and they are embedded in others. So each type with a renamed field is migrated
+//! whenever it is deserialized. No former name has another meaning today.
+
+use std::time::Duration;
+
+use serde_json::{Map, Value};
+
+use crate::certificate::Certificate;
+use crate::notes::{Crash, FaultBegin, FaultEnd, Quiesce, RunNote as _, Starved};
+use crate::{Anomaly, AnomalyKind, Event, FaultWindow, History, Signature};
+
+/// The members of a JSON object.
+pub type Fields = Map<String, Value>;
+
+/// Pairs of a former name and today's.
+pub type Renames = [(&'static str, &'static str)];
+
+/// The kinds of faults that were renamed.
+pub const FAULTS: &Renames = &[("storm", "crash-loop"), ("damage", "corruption")];
+
+/// The anomalies that were renamed.
+pub const ANOMALIES: &Renames = &[
+    ("no answer where one is owed", AnomalyKind::AvailabilityViolation.name()),
+    ("never at rest", AnomalyKind::ConvergenceTimeout.name()),
+    ("lasting refusal", AnomalyKind::PostRecoveryOutage.name()),
+    ("release without a hold", AnomalyKind::ReleaseOfUnheldLock.name()),
+];
+
+/// The properties that were renamed.
+const PROPERTIES: &Renames = &[("live", "liveness")];
+
+/// Releases that did not extend deadlines by stalls of the harness accepted a stall that starves a period of this
+/// length as the cause of a missed deadline.
+const EXCUSED_PERIOD: Duration = Duration::from_secs(2);
+
+/// Returns today's name for `name`.
+pub fn current_name<'n>(renames: &Renames, name: &'n str) -> &'n str {
+    renames.iter().find(|(former, _)| *former == name).map_or(name, |pair| pair.1)
+}
+
+/// Returns the name under which an anomaly was first recorded. Fingerprints and normalized findings use it, because
+/// users have stored them.
+pub fn original_anomaly_name(name: &str) -> &str {
+    ANOMALIES.iter().find(|(_, current)| *current == name).map_or(name, |pair| pair.0)
+}
+
+/// Gives the keys of `fields` today's names.
+pub fn rename_keys(fields: &mut Fields, renames: &Renames) {
+    for (former, current) in renames {
+        if let Some(value) = fields.remove(*former) {
+            fields.entry(*current).or_insert(value);
+        }
+    }
+}
+
+/// Gives today's name to a string, or to each string of a list.
+pub fn rename_value(value: Option<&mut Value>, renames: &Renames) {
+    match value {
+        Some(Value::String(name)) => *name = current_name(renames, name).to_owned(),
+        Some(Value::Array(names)) => {
+            names.iter_mut().for_each(|it| rename_value(Some(it), renames))
+        }
+        _ => {}
+    }
+}
+
+/// Returns the objects in a list.
+pub fn objects(list: Option<&mut Value>) -> impl Iterator<Item = &mut Fields> {
+    list.and_then(Value::as_array_mut).into_iter().flatten().filter_map(Value::as_object_mut)
+}
+
+/// Implements `Serialize` and `Deserialize` for a struct with `#[serde(remote = "Self")]`. Its fields pass through
+/// `migrate` before they are parsed.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! migrate_on_read {
+    ($type:ty, $migrate:expr) => {
+        impl serde::Serialize for $type {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                <$type>::serialize(self, serializer)
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for $type {
+            fn deserialize<D: serde::Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+                let mut fields: $crate::migration::Fields = serde::Deserialize::deserialize(input)?;
+                let migrate: fn(&mut $crate::migration::Fields) = $migrate;
+                migrate(&mut fields);
+                <$type>::deserialize(serde_json::Value::Object(fields))
+                    .map_err(serde::de::Error::custom)
+            }
+        }
+    };
+}
+
+migrate_on_read!(Anomaly, |fields| {
+    rename_keys(fields, &[("witness", "counterexample")]);
+    rename_value(fields.get_mut("name"), ANOMALIES);
+});
+
+migrate_on_read!(Signature, |fields| rename_value(fields.get_mut("anomaly"), ANOMALIES));
+
+migrate_on_read!(FaultWindow, |fields| {
+    rename_keys(fields, &[("bit", "took_effect")]);
+    rename_value(fields.get_mut("kind"), FAULTS);
+    migrate_evidence(fields.get_mut("evidence"));
+});
+
+migrate_on_read!(Certificate, |fields| {
+    rename_keys(fields, &[("promise", "property")]);
+    rename_value(fields.get_mut("property"), PROPERTIES);
+    for claim in objects(fields.get_mut("keys")) {
+        rename_keys(claim, &[("witness", "counterexample")]);
+        rename_value(claim.get_mut("anomaly"), ANOMALIES);
+    }
+});
+
+fn migrate_evidence(evidence: Option<&mut Value>) {
+    if let Some(Value::Object(evidence)) = evidence {
+        rename_keys(evidence, &[("called off", FaultWindow::CANCELLED)]);
+    }
+}
+
+/// Gives the fields of a nemesis event today's names.
+pub(crate) fn migrate_note(event: &mut Event) {
+    let crate::Value::Note(note) = &mut event.value else { return };
+    let (former, current) = match event.f.name() {
+        FaultBegin::NAME | FaultEnd::NAME => {
+            rename_value(note.get_mut("kind"), FAULTS);
+            migrate_evidence(note.get_mut("evidence"));
+            ("bit", "took effect")
+        }
+        Quiesce::NAME => ("at rest", "quiescent"),
+        Crash::NAME => ("last words", "last output"),
+        _ => return,
+    };
+    if let Some(value) = note.remove(former) {
+        note.entry(current.to_owned()).or_insert(value);
+    }
+}
+
+/// Returns the period that a stall must starve to excuse a missed deadline, if `history` is from a release that did
+/// not extend its deadlines by stalls.
+pub(crate) fn excused_period(history: &History) -> Option<Duration> {
+    let has_extended = history.notes_of::<Starved>().any(|it| it.lost_ms.is_some());
+    (!has_extended).then_some(EXCUSED_PERIOD)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{Checker, Property, Recovery};
+
+    fn history(notes: &[(&str, &str, Value)]) -> History {
+        let lines = notes.iter().zip(1..).map(|((kind, f, value), time)| {
+            let event =
+                json!({"time": time, "process": "nemesis", "type": kind, "f": f, "value": value});
+            format!("{event}\n")
+        });
+        History::parse(lines.collect::<String>().as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn former_notes_give_todays_faults_and_anomalies() {
+        let fault = json!({"fault": 1, "kind": "storm"});
+        let cancelled = json!({"fault": 2, "kind": "damage", "evidence": {"called off": "why"}});
+        let history = history(&[
+            ("invoke", "begin", fault.clone()),
+            ("info", "begin", fault),
+            ("info", "end", json!({"fault": 1, "bit": true})),
+            ("info", "end", cancelled),
+            ("info", "crash", json!({"node": "n1", "status": "exited", "last words": "oops"})),
+            ("info", "quiesce", json!({"at rest": false})),
+        ]);
+        let [first, second] = &history.faults()[..] else { panic!("{:?}", history.faults()) };
+        assert_eq!((&*first.kind, first.took_effect), ("crash-loop", true));
+        assert_eq!((&*second.kind, second.cancellation()), ("corruption", Some("why")));
+        assert_eq!(history.notes_of::<Crash>().next().unwrap().last_output, "oops");
+        assert_eq!(Recovery.check(&history).anomalies[0].name, "convergence timeout");
+    }
+
+    #[test]
+    fn a_former_anomaly_is_written_with_todays_names() {
+        let former = json!({"name": "never at rest", "witness": [], "because": "b"});
+        let anomaly: Anomaly = serde_json::from_value(former).unwrap();
+        let current = json!({"name": "convergence timeout", "counterexample": [], "because": "b"});
+        assert_eq!(json!(anomaly), current);
+    }
+
+    #[test]
+    fn a_renamed_anomaly_keeps_its_fingerprint() {
+        let former = json!({"checker": "recovery", "anomaly": "lasting refusal"});
+        let signature: Signature = serde_json::from_value(former).unwrap();
+        assert_eq!(signature, Signature::new("recovery", "post-recovery outage"));
+        let hash = xxhash_rust::xxh3::xxh3_64(b"etcd lasting refusal (recovery) ") >> 32;
+        assert_eq!(signature.fingerprint("etcd"), format!("{hash:08x}"));
+    }
+
+    #[test]
+    fn a_former_certificate_is_read() {
+        let claim = json!({"verdict": "invalid", "anomaly": "a", "witness": [1]});
+        let former = json!({"promise": "live", "operations": 1, "keys": [claim]});
+        let certificate: Certificate = serde_json::from_value(former).unwrap();
+        assert_eq!(certificate.property, Property::Liveness);
+        assert_eq!(json!(certificate)["keys"][0]["counterexample"], json!([1]));
+    }
+}

@@ -1,0 +1,69 @@
+//! Migrates `explore.json`. Format 2 added shards, whose fields have defaults, and format 3 renamed faults.
+
+use std::path::Path;
+
+use anyhow::Result;
+use checker::migration::{FAULTS, objects, rename_value};
+use checker::{Anomaly, Finding, Verdict};
+use results::explore::{Bug, BugSymptom};
+use results::{RunDirectory, Symptom};
+use serde_json::Value;
+
+use crate::trials::explore::target_of;
+use crate::trials::read_plan;
+
+/// Migrates a state of format 1 or 2, and the one that it continues. `results` migrates its own part.
+pub(crate) fn migrate(state: &mut Value) -> Result<()> {
+    rename_value(state.pointer_mut("/space/faults"), FAULTS);
+    for suite in
+        state.pointer_mut("/space/suites").and_then(Value::as_array_mut).into_iter().flatten()
+    {
+        let mut document = serde_yaml::to_value(&*suite)?;
+        super::plan::migrate_suite(&mut document);
+        *suite = serde_json::to_value(document)?;
+    }
+    let marks = state.pointer_mut("/corpus/marks").and_then(Value::as_object_mut);
+    for mark in marks.into_iter().flat_map(|it| it.values_mut()) {
+        for option in objects(mark.get_mut("recipes")).flat_map(|it| it.values_mut()) {
+            if let Value::String(label) = option {
+                *label = results::migration::option_label(label);
+            }
+        }
+    }
+    state.get_mut("base").map_or(Ok(()), migrate)
+}
+
+/// Gives each bug without a signature its own, from what is left of its first run below `home`.
+pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
+    for bug in bugs.iter_mut().filter(|it| it.first_run.is_empty()) {
+        add_signature(bug, &home.join(&bug.directory));
+    }
+}
+
+fn add_signature(bug: &mut Bug, run: &Path) {
+    let run = RunDirectory::open(run).ok();
+    let history = run.as_ref().and_then(|it| results::load_history(&it.history()).ok());
+    let target = run.as_ref().and_then(|it| read_plan(&it.plan()).ok()).map(|it| target_of(&it));
+    let saved = run.and_then(|it| results::load_findings(&it).ok()).unwrap_or_default();
+    let mut anomalies = saved.into_iter().flat_map(|it| it.anomalies);
+    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| Anomaly {
+        name: bug.anomaly.clone(),
+        key: None,
+        witness: Vec::new(),
+        because: bug.because.clone(),
+        cycle: Vec::new(),
+    });
+    let findings = [Finding {
+        checker: bug.checker.clone(),
+        keyspace: None,
+        verdict: Verdict::Invalid,
+        summary: String::new(),
+        anomalies: vec![anomaly],
+        levels: Vec::new(),
+    }];
+    let symptoms = Symptom::all(&findings, history.as_ref(), None);
+    bug.first_run = BugSymptom::all(&target.unwrap_or_default(), &symptoms, &findings);
+    let name = bug.symptoms.remove(&bug.fingerprint).unwrap_or_default();
+    bug.fingerprint.clone_from(&bug.first_run[0].fingerprint);
+    bug.symptoms.insert(bug.fingerprint.clone(), name);
+}
