@@ -4,7 +4,7 @@ set -euo pipefail
 
 record_problem() {
     mkdir -p "$UPLOAD/problem"
-    printf '{"format": 1, "calls": [], "unread": ["%s %s; see the log of its job."]}\n' "${RESULTS##*/}" "$1" \
+    printf '{"format": 5, "calls": [], "unread": ["%s %s; see the log of its job."]}\n' "${RESULTS##*/}" "$1" \
         >"$UPLOAD/problem/batch.json"
 }
 

@@ -5,7 +5,7 @@
 //! target/package/schism-VERSION-TARGET.tar.gz.sha256
 //! target/package/schism-VERSION-TARGET.tar.gz
 //!   schism-VERSION-TARGET/
-//!     schism  README.md  LICENSE-APACHE  LICENSE-MIT
+//!     schism  README.md  CHANGELOG.md  LICENSE-APACHE  LICENSE-MIT
 //!     ARCHITECTURE.md  docs/  ci/examples/    the manual
 //!     man/        schism.1, and a page for each command
 //!     completions/  for bash, fish and zsh
@@ -22,8 +22,15 @@ use crate::command::{cargo, output, run, target_directory};
 /// The cargo profile of packages: link-time optimisation, and no debug symbols.
 pub const PROFILE: &str = "dist";
 
-const DOCUMENTS: [&str; 6] =
-    ["README.md", "LICENSE-APACHE", "LICENSE-MIT", "ARCHITECTURE.md", "docs", "ci/examples"];
+const DOCUMENTS: [&str; 7] = [
+    "README.md",
+    "CHANGELOG.md",
+    "LICENSE-APACHE",
+    "LICENSE-MIT",
+    "ARCHITECTURE.md",
+    "docs",
+    "ci/examples",
+];
 /// What building and running the examples leaves among them.
 const NOT_PACKED: [&str; 7] =
     ["target", "runs", "results", "secrets", "__pycache__", "Cargo.lock", ".env"];

@@ -22,7 +22,7 @@ MODULES = {
 }
 LICENSES = ["LICENSE-APACHE", "LICENSE-MIT"]
 # These lie beside the program, as `cargo ci package` has packed them.
-MANUAL = ["README.md", "ARCHITECTURE.md", "docs/**/*", "ci/examples/**/*"]
+MANUAL = ["README.md", "CHANGELOG.md", "ARCHITECTURE.md", "docs/**/*", "ci/examples/**/*"]
 PT_INTERP = 3
 
 

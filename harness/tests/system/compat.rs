@@ -9,7 +9,7 @@ use itertools::Itertools as _;
 use crate::require;
 use crate::workspace::{Workspace, assert_has, expect, project};
 
-const RELEASES: [&str; 5] = ["f72168b", "97ef80c", "3c3ef07", "f65f71c", "bc3ef6f"];
+const RELEASES: [&str; 6] = ["f72168b", "97ef80c", "3c3ef07", "f65f71c", "bc3ef6f", "4289224"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     project("harness/tests/compat").join(release).join(name)
@@ -42,7 +42,7 @@ fn a_run_directory_is_checked_and_reported_again() {
 
 #[test]
 fn a_backup_is_read() {
-    for release in ["3c3ef07", "f65f71c", "bc3ef6f"] {
+    for release in ["3c3ef07", "f65f71c", "bc3ef6f", "4289224"] {
         let backup = fixture(release, "store.backup");
         let lines = expect(Workspace::new().command("store export").arg(backup), 0).out;
         assert_has(&lines, r#"{"key":"cas:ttl1","values":["1"],"expires_at_ms":4102444801000}"#);
@@ -52,22 +52,55 @@ fn a_backup_is_read() {
 
 #[test]
 fn a_journal_and_its_logs_are_printed() {
-    for release in ["f65f71c", "bc3ef6f"] {
+    for release in ["f65f71c", "bc3ef6f", "4289224"] {
         assert_has(&copy_of(&fixture(release, "run")).schism("logs .", 0).out, "serving");
     }
 }
 
 #[test]
 fn a_snapshot_still_matches() {
-    let here = copy_of(&fixture("bc3ef6f", "snapshot"));
-    here.schism("check history.jsonl --snapshot history.snap", 0);
+    for release in ["bc3ef6f", "4289224"] {
+        let here = copy_of(&fixture(release, "snapshot"));
+        here.schism("check history.jsonl --snapshot history.snap", 0);
+    }
+}
+
+#[test]
+fn a_result_is_merged_into_the_newest_format() {
+    for release in ["bc3ef6f", "4289224"] {
+        let here = Workspace::new();
+        expect(here.command("merge --results all").arg(fixture(release, "results")), 1);
+        assert_has(&here.read("all/batch.json"), r#""format": 5"#);
+    }
+}
+
+#[test]
+fn a_report_writes_the_findings_and_the_summary_with_todays_names() {
+    let run = copy_of(&fixture("4289224", "run"));
+    run.schism("report .", 1);
+    let written = run.read("findings.json") + &run.read("summary.json");
+    for (former, current) in
+        [("witness", "counterexample"), ("tier", "network_mode"), ("bit", "took_effect")]
+    {
+        assert!(!written.contains(&format!("\"{former}\"")), "{former}");
+        assert_has(&written, &format!("\"{current}\""));
+    }
+}
+
+#[test]
+fn a_former_option_or_key_is_refused_with_a_pointer_to_the_changelog() {
+    let here = Workspace::new();
+    here.write("old.yaml", &here.schism("suites smoke", 0).out.replace("- kill:", "- storm:"));
+    for line in ["run smoke --tier relays", "swarm", "sweep --fault calm", "run old.yaml"] {
+        assert_has(&here.schism(line, 254).err, "CHANGELOG.md");
+    }
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn a_crash_test_and_its_saved_state_still_fail() {
     require::fuse();
-    for release in ["f65f71c", "bc3ef6f"] {
+    for release in ["f65f71c", "bc3ef6f", "4289224"] {
         let here = copy_of(&fixture(release, "crash"));
         here.schism("replay cause-1", 1);
         here.schism("crash-points overwrite.yaml --no-call-stacks", 1);

@@ -32,7 +32,8 @@ impl Page {
 
     fn all() -> Vec<Page> {
         let mut open = Vec::from(
-            ["README.md", "ARCHITECTURE.md", "docs", "ci/examples/own-server"].map(project),
+            ["README.md", "CHANGELOG.md", "ARCHITECTURE.md", "docs", "ci/examples/own-server"]
+                .map(project),
         );
         let mut pages = Vec::new();
         while let Some(path) = open.pop() {
