@@ -9,6 +9,18 @@ permissions:
   contents: read
 
 jobs:
+  # The checks of a commit, with all slow tests instead of a third.
+  all-checks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v6
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # Tests start the built program as other users, and in user namespaces.
+      - run: chmod o+rx "$HOME"
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" bash .ci/run --all
+
   stage:
     strategy:
       fail-fast: false

@@ -10,6 +10,8 @@
 //!
 //! Every sample contains the fixed one, so a lower bound that holds in `cargo test` holds for every
 //! offset. That is not true of an upper bound or a snapshot, which need a fixed range of cases.
+//!
+//! The slowest tests are divided in another way: `SCHISM_TEST_THIRD` selects a [`third`] of them.
 
 use std::ops::Div;
 
@@ -21,6 +23,9 @@ const STRIDE: u8 = 47;
 
 const VARIABLE: &str = "SCHISM_TEST_SAMPLE";
 
+/// Selects a [`third`].
+pub const THIRD: &str = "SCHISM_TEST_THIRD";
+
 /// Returns `full` if this build tries all cases, and else `quick`.
 pub const fn quick_or_full<T: Copy>(quick: T, full: T) -> T {
     if IS_FULL { full } else { quick }
@@ -30,6 +35,24 @@ pub const fn quick_or_full<T: Copy>(quick: T, full: T) -> T {
 pub fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     let setting = std::env::var(VARIABLE).unwrap_or_else(|_| "0".to_owned());
     Sample::parse(quick_or_full(setting.as_str(), "all")).select(cases)
+}
+
+/// Returns every third of the `cases`, from the one that `SCHISM_TEST_THIRD` names, or all if it is not set.
+/// *Panics* if it is malformed.
+pub fn third<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    select_third(std::env::var(THIRD).ok().as_deref(), cases)
+}
+
+fn select_third<T, C: IntoIterator<Item = T>>(
+    setting: Option<&str>,
+    cases: C,
+) -> impl Iterator<Item = T> + use<T, C> {
+    let (first, step) = match setting.map(str::parse::<usize>) {
+        None => (0, 1),
+        Some(Ok(third @ 1..=3)) => (third - 1, 3),
+        Some(_) => panic!("{THIRD} must be 1, 2 or 3"),
+    };
+    cases.into_iter().skip(first).step_by(step)
 }
 
 /// Scales a lower bound on a count over all cases to the fixed [`sample`], which varies more.
@@ -67,6 +90,16 @@ mod tests {
 
     fn cases(setting: &str) -> Vec<u32> {
         Sample::parse(setting).select(0..100).collect()
+    }
+
+    #[test]
+    fn every_case_is_in_exactly_one_third() {
+        let third = |setting| select_third(setting, 0..7).collect::<Vec<_>>();
+        assert_eq!(
+            [Some("1"), Some("2"), Some("3")].map(third),
+            [vec![0, 3, 6], vec![1, 4], vec![2, 5]]
+        );
+        assert_eq!(third(None).len(), 7);
     }
 
     #[test]

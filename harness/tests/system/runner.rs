@@ -4,7 +4,10 @@
 //! than there are CPUs, because clusters mostly wait. Each test has its own process, so it owns all
 //! its descendants and may enter namespaces.
 
+use std::collections::HashSet;
 use std::process::{Command, ExitCode, Stdio};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 use std::{env, fs, panic};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
@@ -28,6 +31,14 @@ const MAX_TESTS_PER_CPU: usize = 3;
 const MAX_CONCURRENT_TESTS: usize = 16;
 /// A test that hangs is ended by SIGALRM.
 const TIMEOUT_SECONDS: u32 = 20 * 60;
+
+/// This slow test has so many runs that it selects its own third.
+const CALIBRATION: &str =
+    "verdicts::calibration::every_defect_is_found_and_every_control_run_is_valid";
+/// How many tests are listed with their times at the end.
+const SLOWEST_SHOWN: usize = 15;
+
+static TIMES: Mutex<Vec<(Duration, &str)>> = Mutex::new(Vec::new());
 
 /// A function with the `#[test]` attribute.
 pub(crate) struct Test {
@@ -64,6 +75,9 @@ pub(crate) fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     tests.sort_by_key(|test| test.path);
+    let slow = tests.iter().filter(|test| test.is_slow).map(|test| test.name());
+    let due: HashSet<_> = test_size::third(slow).chain([CALIBRATION]).collect();
+    tests.retain(|test| !test.is_slow || due.contains(test.name()));
     let mut arguments = Arguments::from_args();
     if !(arguments.list || arguments.ignored || arguments.include_ignored) {
         tests.sort_by_key(|test| test.start_order());
@@ -75,7 +89,19 @@ pub(crate) fn main() -> ExitCode {
     arguments.test_threads = Some(concurrency(MAX_TESTS_PER_CPU));
     let guaranteed = concurrency(TESTS_PER_CPU);
     let trials = tests.into_iter().map(|test| test.trial(&arguments, guaranteed)).collect();
-    libtest_mimic::run(&arguments, trials).exit_code()
+    let conclusion = libtest_mimic::run(&arguments, trials);
+    if arguments.ignored {
+        print_slowest();
+    }
+    conclusion.exit_code()
+}
+
+fn print_slowest() {
+    let mut times = TIMES.lock().unwrap();
+    times.sort();
+    for (time, name) in times.iter().rev().take(SLOWEST_SHOWN) {
+        eprintln!("{:5} s  {name}", time.as_secs());
+    }
 }
 
 impl Test {
@@ -113,7 +139,9 @@ impl Test {
         if capture {
             child.stdout(output.as_file().try_clone()?).stderr(output.as_file().try_clone()?);
         }
+        let start = Instant::now();
         let status = child.status()?;
+        TIMES.lock().unwrap().push((start.elapsed(), self.name()));
         let reason = fs::read_to_string(&skip_file)?;
         if !status.success() {
             Err(format!("{}{status}", String::from_utf8_lossy(&fs::read(&output)?)).into())
@@ -138,7 +166,7 @@ impl Test {
 /// Runs the tests that match `filter` on a machine without programs. Returns exit code and output.
 fn run_without_programs(filter: &str, strict: &str) -> (Option<i32>, String) {
     let mut runner = Command::new(env::current_exe().unwrap());
-    runner.args([filter, "--include-ignored"]).env_remove(TEST_NAME);
+    runner.args([filter, "--include-ignored"]).env_remove(TEST_NAME).env_remove(test_size::THIRD);
     let output = runner.env("PATH", "/nonexistent").env(STRICT, strict).output().unwrap();
     (output.status.code(), String::from_utf8(output.stdout).unwrap())
 }

@@ -83,7 +83,7 @@ fn the_manual_shows_the_calibration_table() {
 fn every_defect_is_found_and_every_control_run_is_valid() {
     let here = workspace_with_c_server();
     let table = Table::read();
-    let launches = selected_launches(&table).into_iter();
+    let launches = test_size::third(selected_launches(&table));
     let lines =
         launches.map(|(row, launch)| (row.names(launch), table.cases(row, launch))).collect_vec();
     assert!(!lines.is_empty(), "{SELECTION} selects no row");
