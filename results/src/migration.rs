@@ -101,6 +101,11 @@ pub(crate) fn snapshot_line(line: &str) -> String {
     renamed.unwrap_or_else(|| line.to_owned())
 }
 
+/// Whether a shrunk `plan` failed in none of its runs. `schism shrink` used to save such plans.
+pub(crate) fn has_never_failed(plan: &str) -> bool {
+    plan.starts_with("# 0 of")
+}
+
 fn object<'f>(fields: &'f mut Fields, key: &str) -> Option<&'f mut Fields> {
     fields.get_mut(key)?.as_object_mut()
 }

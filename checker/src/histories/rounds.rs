@@ -34,7 +34,7 @@ pub struct RecordedRound {
 }
 
 impl Rounds {
-    /// Finds the rounds of `history`. One from an earlier release or another tool has none.
+    /// Finds the rounds of `history`. One from another tool has none.
     pub fn of(history: &History) -> Rounds {
         let mut rounds: Vec<RecordedRound> = Vec::new();
         for (line, event) in history.nemesis_by_line() {

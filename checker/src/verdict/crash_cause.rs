@@ -1,6 +1,6 @@
 //! Why a node has crashed: the sentence that says so, and what is the same each time.
 //!
-//! Snapshots, the `message` of a known failure and earlier releases have only the sentence, so this module also
+//! Snapshots, the `message` of a known failure and findings without a history have only the sentence, so this module also
 //! parses it. No other code does.
 
 use crate::notes::Crash;

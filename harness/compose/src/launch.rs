@@ -193,14 +193,7 @@ impl Project {
 impl Container {
     /// Returns its health check, completed by that of its image.
     pub fn health_check(&self) -> Result<Option<HealthCheck>> {
-        // Earlier releases polled from the start.
-        let polled = || HealthTimes {
-            interval_ns: 1,
-            start_interval_ns: 1,
-            start_period_ns: self.start_seconds.unwrap_or_default().saturating_mul(1_000_000_000),
-            ..HealthTimes::default()
-        };
-        let times = self.health_times.unwrap_or_else(polled);
+        let times = self.health_times.unwrap_or_else(|| crate::migration::health_times(self));
         Ok(Image::open(&self.image)?.health_check(&self.healthcheck, times))
     }
 

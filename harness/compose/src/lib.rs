@@ -9,6 +9,7 @@
 mod config;
 mod import;
 mod launch;
+mod migration;
 mod options;
 mod project;
 mod secret_sources;

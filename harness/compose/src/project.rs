@@ -65,7 +65,7 @@ pub struct Container {
     pub(crate) depends_on: Vec<(String, Condition)>,
     /// As `healthcheck.test`. Empty: that of the image.
     pub(crate) healthcheck: Vec<String>,
-    /// The times that the file gives it. `None` in the plans of earlier releases.
+    /// The times that the file gives it.
     pub(crate) health_times: Option<HealthTimes>,
     /// In those plans, how long the health check may fail at first.
     #[serde(default, skip_serializing_if = "Option::is_none")]

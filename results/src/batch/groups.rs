@@ -35,7 +35,7 @@ impl Report {
         let mut groups = Vec::<Group<'_>>::new();
         let mut indices = HashMap::new();
         for run in self.runs.iter().filter(|run| !run.status.is_success()) {
-            // Errors have no fingerprint, and neither have the runs of earlier releases.
+            // Errors have no fingerprint.
             let symptom = match &run.fingerprint {
                 Some(fingerprint) => fingerprint.clone(),
                 None => without_digits(&run.message) + &without_digits(&run.details),

@@ -60,7 +60,7 @@ pub struct Bench {
     /// What the verdict does not cover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_checked: Vec<String>,
-    /// The kind of machine that ran the generator. Earlier releases did not record it.
+    /// The kind of machine that ran the generator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
 }
@@ -98,7 +98,7 @@ pub struct Step {
     pub service_us: Percentiles,
     /// The latencies of each kind of operation.
     pub operations: BTreeMap<String, Percentiles>,
-    /// The figures that include timed-out and shed operations, if there were any. Earlier releases did not record them.
+    /// The figures that include timed-out and shed operations, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub estimated: Option<Estimated>,
     /// The successful operations of each node.

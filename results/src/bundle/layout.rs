@@ -8,7 +8,7 @@
 //! NAME/recorded/inputs.json   a list of the test's files, so that the bundle can be packed again
 //! ```
 //!
-//! Earlier releases wrote neither `inputs.json` nor `recorded/plan.yaml`.
+//! `inputs.json` and `recorded/plan.yaml` are optional.
 
 use std::path::{Path, PathBuf};
 

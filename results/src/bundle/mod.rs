@@ -57,8 +57,7 @@ impl Bundle {
         let smallest = Bundle::smallest_of(run);
         if smallest.exists() {
             plans.push((SMALLEST, plan::read_portable(&smallest, &mut inputs)?));
-            // Earlier releases also saved a plan that had never failed.
-            plans.pop_if(|(_, text)| text.starts_with("# 0 of"));
+            plans.pop_if(|(_, text)| crate::migration::has_never_failed(text));
         }
         let findings: Vec<_> = load(&run.findings())?;
         let recommended = &plans[plans.len() - 1];

@@ -28,7 +28,7 @@ pub(super) fn portable(
     let text = text.trim_start_matches('\u{feff}');
     let invalid = |error| refused("read", path, io::Error::other(error));
     let mut plan = yaml::parse_within(text.as_bytes(), BYTES_MAX).map_err(invalid)?;
-    // The plan of an earlier release has the values.
+    // A plan may hold the values of secrets.
     secrets::insert_references(&mut plan);
     inputs.adopt("", &mut plan);
     let portable = serde_yaml::to_string(&plan).map_err(invalid)?;

@@ -64,7 +64,7 @@ impl LevelTable {
             let row = |of| (name(of), ClientOrder::ALL.map(|order| cell(of, order)));
             let verdicts = |of| row(of).1.map(|cell| cell.verdict);
             let has_gap = verdicts(Isolation::ReadCommitted) != verdicts(Isolation::Snapshot);
-            // Findings of earlier releases have only four isolations.
+            // A finding need not list every isolation.
             let is_known =
                 |of: &Isolation| group[0].levels.iter().any(|it| it.level.isolation == *of);
             let shown = Isolation::all()

@@ -85,7 +85,7 @@ impl Window {
     }
 }
 
-/// The events of a run. One of an earlier release has only those of its history.
+/// The events of a run. One without a journal has only those of its history.
 pub struct RunEvents<'h> {
     history: &'h History,
     faults: Vec<FaultWindow>,

@@ -97,7 +97,7 @@ pub struct Bug {
     /// The entries of `known-failures` that would list its first run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suggestion: Option<String>,
-    /// The symptoms of its first run, its own first. Empty in the files of earlier releases.
+    /// The symptoms of its first run, its own first.
     #[serde(default)]
     pub first_run: Vec<BugSymptom>,
 }
@@ -145,7 +145,7 @@ impl Exploration {
     pub fn add(&mut self, run: &Summary) {
         self.operations += run.operations.ok;
         self.add_known(run.known.as_ref());
-        // A resumed exploration may have the descriptions of an earlier release.
+        // The description of a mark may have changed since the exploration began.
         for mark in &mut self.coverage.marks {
             if let Some(current) = run.marks.get(&mark.name) {
                 mark.about.clone_from(&current.about);

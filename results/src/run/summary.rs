@@ -52,7 +52,7 @@ pub struct Summary {
     /// What the verdict does not cover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_checked: Vec<String>,
-    /// What the run has exercised. `None` in the files of earlier releases.
+    /// What the run has exercised.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exercised: Option<Exercised>,
     /// Which of the suite's known failures occurred. `None` if it lists none.
@@ -67,7 +67,7 @@ pub struct Summary {
     /// How the user's command under `schism up` has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<CommandResult>,
-    /// The distinct failures. Empty in the files of earlier releases.
+    /// The distinct failures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub anomalies: Vec<Symptom>,
     /// Whether nodes waited long for a CPU or for their disk.

@@ -1,4 +1,4 @@
-//! Notes of the final reads. A history without them is from an earlier release, in which the last read
+//! Notes of the final reads. In a history without them, the last read
 //! of each replica decides.
 //!
 //! ```text

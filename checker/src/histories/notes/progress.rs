@@ -96,7 +96,7 @@ pub struct Limits {
         skip_serializing_if = "Option::is_none"
     )]
     pub no_evidence: Option<String>,
-    /// The [name](crate::Reason::name) of the reason for `no_evidence`. Earlier releases recorded none.
+    /// The [name](crate::Reason::name) of the reason for `no_evidence`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// A keyspace whose client has no replica reads.

@@ -34,8 +34,7 @@ pub(super) struct Reproduction {
 enum Kind {
     /// A plan, alone or with its run. A replay repeats its faults.
     Plan,
-    /// The files that a crash has left. A replay starts the program on a copy. Earlier releases left the state out of
-    /// its bundle.
+    /// The files that a crash has left. A replay starts the program on a copy. `None` if its bundle lacks them.
     CrashState(Option<Box<SavedState>>),
     /// A run that can also be replayed instruction by instruction.
     Recording,

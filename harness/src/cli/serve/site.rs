@@ -71,8 +71,8 @@ impl Site {
         Ok(Reply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
     }
 
-    /// Draws the timeline anew instead of sending the file: so it can show other windows, and unfinished runs and those
-    /// of earlier releases have one too.
+    /// Draws the timeline anew instead of sending the file: so it can show other windows, and runs without the file
+    /// have one too.
     fn timeline(&self, page: &Path, history: &Path, query: &str) -> Result<String, Refusal> {
         let view = View::parse(query).map_err(Refusal::mistake)?;
         let findings = self.root.resolve(page.with_file_name("findings.json")).ok();

@@ -50,7 +50,7 @@ impl Parts {
 
     fn add_state(&mut self, home: PathBuf) -> Result<()> {
         let mut state = State::read(&home)?;
-        // The record of an earlier release does not say which state is its own, so its cases stay as they are.
+        // Without call IDs no record claims this state, so the cases of the records stay as they are.
         if state.calls.is_empty() {
             return Ok(());
         }

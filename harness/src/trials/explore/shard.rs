@@ -28,7 +28,7 @@ impl State {
             bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
         }
         self.forget_errors();
-        // A base of an earlier release has no ID, and each shard must give it the same.
+        // Each shard must give the same ID to a base that has none.
         if self.calls.is_empty() {
             self.calls.insert(hash(&fs::read(from.join(State::FILE))?));
         }

@@ -25,7 +25,7 @@ const BATCHES_MAX: usize = 4;
 /// A round of a scenario, as a history records it.
 #[derive(Debug, PartialEq)]
 struct RecordedRound {
-    /// `None` in histories of earlier releases.
+    /// `None` if the history does not record it.
     number: Option<usize>,
     lasting: Duration,
 }
