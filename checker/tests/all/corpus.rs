@@ -86,7 +86,7 @@ fn certificate(recorded: &Recorded) -> Option<Certificate> {
         "sessions" => Property::Sessions,
         "causal" => Property::Causal,
         "sequential" => Property::Sequential,
-        folder @ ("live" | "bank" | "constant-sum") => folder.parse().unwrap(),
+        folder @ ("liveness" | "bank" | "constant-sum") => folder.parse().unwrap(),
         folder => {
             let judge = linearizability(folder).expect("a folder is a judgement");
             return Some(judge.certificate(&recorded.history));

@@ -87,7 +87,7 @@ pub(crate) fn judge(recorded: &Recorded) -> Finding {
         "sessions" => Box::new(Sessions::new(all())),
         "causal" => Box::new(Causal::new(all())),
         "sequential" => Box::new(Sequential::new(all()).of_each_key()),
-        "live" | "bank" | "constant-sum" => {
+        "liveness" | "bank" | "constant-sum" => {
             recorded.folder.parse::<Property>().unwrap().checker(&Terms::default())
         }
         folder => Box::new(linearizability(folder).expect("a folder is a judgement")),

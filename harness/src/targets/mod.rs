@@ -9,7 +9,7 @@ pub(crate) mod yaml;
 
 pub use registry::register;
 
-pub use crate::plan::suite::validate::ValidationError;
+pub use crate::plan::suite::ValidationError;
 pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
 pub use crate::plan::targets::{
     Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer, RestartPolicy,

@@ -86,7 +86,7 @@ async fn a_result_is_recorded_exactly_or_breaks_the_client() {
 #[test]
 fn a_built_in_model_checks_custom_operations_if_each_kind_succeeded() {
     let yaml =
-        "custom: { operations: [{ name: enqueue }], checkers: [linearizable], model: queue }";
+        "custom: { operations: [{ name: enqueue }], checkers: [linearizable], model: fifo-queue }";
     let checkers = parse(yaml).unwrap().build().checkers(1, &Budget::default());
     for (outcome, result, expected) in [
         ("ok", "1", Verdict::Valid),

@@ -2,6 +2,7 @@
 
 mod format;
 mod graph;
+mod migration;
 mod mixed_types;
 mod numbering;
 mod pbs;

@@ -4,9 +4,9 @@ use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 
+use super::ValidationError;
 use super::locate::{Step, locate};
 use super::store_options;
-use super::validate::ValidationError;
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;

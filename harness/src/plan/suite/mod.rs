@@ -37,6 +37,7 @@ mod target;
 pub(crate) mod template_engine;
 mod timeouts;
 pub(crate) mod validate;
+mod validation_error;
 pub(crate) mod variables;
 
 use std::collections::BTreeMap;
@@ -78,9 +79,11 @@ use store_options::{Bug, Keyspace, Sync};
 pub(crate) use target::lacks;
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
-    DURATION_MAX, ValidationError, different_nodes, known_keyspace, known_nodes, steps, validate,
-    validate_cluster, validate_faults, validate_with_optional_workloads,
+    DURATION_MAX, different_nodes, known_keyspace, known_nodes, validate, validate_cluster,
+    validate_faults, validate_with_optional_workloads,
 };
+pub use validation_error::ValidationError;
+pub(crate) use validation_error::steps;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;

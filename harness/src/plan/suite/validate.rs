@@ -1,15 +1,17 @@
 //! Validates a suite beyond the types of its values.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::time::Duration;
 
 use checker::Budget;
 use workloads::WorkloadSpec;
 
-use super::locate::{Step, display};
+use super::locate::Step;
 use super::rate::HIGHEST_OPEN;
-use super::{ArrivalProcess, Placement, Rate, Suite, datacentres, hosts, quorums, roles};
+use super::{
+    ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
+    steps,
+};
 use crate::plan::fault::AnyFault;
 use crate::plan::suite::{NODES_MAX, known_datacentre};
 use crate::plan::targets::interface::TargetLookup as _;
@@ -21,56 +23,6 @@ pub(super) const CLIENTS_MAX: u32 = 10_000;
 const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
-
-/// A value that a suite may not have, with its path.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct ValidationError {
-    pub(crate) path: Vec<Step>,
-    pub(crate) message: String,
-    pub(crate) help: Option<String>,
-}
-
-impl fmt::Display for ValidationError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", display(&self.path), self.message)
-    }
-}
-
-impl std::error::Error for ValidationError {}
-
-impl ValidationError {
-    /// Returns a mistake at the suite's key `path`, such as `cluster.nodes`.
-    pub fn new(path: &str, message: impl Into<String>) -> ValidationError {
-        ValidationError::at(&path.split('.').map(Step::from).collect::<Vec<_>>(), message)
-    }
-
-    pub(crate) fn at(path: &[Step], message: impl Into<String>) -> ValidationError {
-        ValidationError { path: path.to_vec(), message: message.into(), help: None }
-    }
-
-    /// Returns the mistake for a document that has this one under `key`.
-    pub(crate) fn below(mut self, key: &str) -> ValidationError {
-        self.path.insert(0, key.into());
-        self
-    }
-
-    /// Returns the mistake with a path no longer than `path`.
-    pub(crate) fn up_to(mut self, path: &[Step]) -> ValidationError {
-        self.path.truncate(path.len());
-        self
-    }
-
-    pub(crate) fn help(mut self, help: impl Into<String>) -> ValidationError {
-        self.help = Some(help.into());
-        self
-    }
-}
-
-macro_rules! steps {
-    ($($step:expr),*) => { &[$($crate::plan::suite::Step::from($step)),*] };
-}
-pub(crate) use steps;
 
 /// Returns the first mistake found, in the order of the file.
 pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {

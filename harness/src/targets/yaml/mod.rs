@@ -146,15 +146,14 @@ fn has_client(node: &NodeContext) -> bool {
 }
 
 fn validate_replicas(description: &Description, client: &Protocol) -> Result<(), ValidationError> {
-    let mistake =
-        |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
+    let fail = |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
     let is_per_request = description.quorums.as_ref().is_some_and(|it| it.per_request);
     match (description.replicas, description.isolated_reads) {
         _ if is_per_request && !matches!(client, Protocol::Command(_)) => {
-            Err(mistake("quorums", "`per-request` needs a client with a `command`"))
+            Err(fail("quorums", "`per-request` needs a client with a `command`"))
         }
-        (Some(0), _) => Err(mistake("replicas", "must be at least 1")),
-        (None, Some(_)) => Err(mistake("isolated-reads", "needs `replicas`").help(
+        (Some(0), _) => Err(fail("replicas", "must be at least 1")),
+        (None, Some(_)) => Err(fail("isolated-reads", "needs `replicas`").help(
             "their number shows whether a \"not found\" may come from a node that does not own the key",
         )),
         _ => Ok(()),

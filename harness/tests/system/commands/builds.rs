@@ -41,7 +41,7 @@ fn compare_runs_a_suite_or_a_benchmark_with_two_builds() {
     require::target(&["python3"]);
     let here = own_server();
     let output =
-        here.command("compare v1 v3 --suite own.yaml --rounds 3 --jobs 3").output().unwrap();
+        here.command("compare v1 v3 --suite own.yaml --seeds 3 --jobs 3").output().unwrap();
     assert_has(&String::from_utf8_lossy(&output.stdout), "0 of 3  3 of 3");
     let load = "bench: { records: 1, connections: 1, rates: [20], warm-up: 0s, duration: 200ms, timeout: 30s }";
     here.write("bench.yaml", &(SUITE.split_once("workloads").unwrap().0.to_owned() + load));

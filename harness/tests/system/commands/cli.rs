@@ -181,10 +181,10 @@ fn an_option_that_nothing_would_look_at_is_refused() {
         |options: &str, code| workspace.schism(&format!("check h.jsonl {options}"), code).err;
     for (arguments, needs) in [
         ("-p sessions -m lock", "-p linearizability"),
-        ("-p durable --failed-cas-observes", "-p linearizability"),
+        ("-p lost-writes --failed-cas-observes", "-p linearizability"),
         ("--quorum 3/1/1", "-p staleness"),
         ("--certificate h.cert -p causal,set", "one property"),
-        ("--certificate h.cert -p durable", "only for linearizability, "),
+        ("--certificate h.cert -p lost-writes", "only for linearizability, "),
         ("--verify h.cert -m lock", "--model"),
         ("--verify h.cert --export h.edn", "--export"),
     ] {
@@ -358,7 +358,7 @@ fn without_namespaces(workspace: &Workspace, line: &str, code: i32) -> String {
 #[test]
 fn a_machine_without_namespaces_is_told_the_remedy() {
     let workspace = Workspace::empty();
-    let text = without_namespaces(&workspace, "run smoke --seed 1 --tier namespaces", 255);
+    let text = without_namespaces(&workspace, "run smoke --seed 1 --network-mode namespaces", 255);
     assert!(text.contains("namespace") && text.contains("schism doctor"), "{text}");
     let text = without_namespaces(&workspace, "doctor", 0);
     assert_has(&text, "remedy: a limit of namespaces is reached");

@@ -15,7 +15,7 @@ fn every_command_takes_seeds_and_jobs_and_is_unknown_at_its_time_limit() {
         "compare long.yaml long.yaml",
         "bisect long.yaml --good ./hangs --bad ./hangs",
         "sweep --nodes 3 --fault none",
-        "matrix --row abd --patience 60",
+        "matrix --row abd --timeout 60",
         "selftest --timeout 1m",
     ] {
         let (name, _) = command.split_once(' ').unwrap();
@@ -33,7 +33,7 @@ fn a_replay_runs_its_plan_with_each_seed() {
     here.write("plan.yaml", &here.schism("run bad.yaml --plan-only", 0).out);
     assert_has(&here.schism("replay plan.yaml --seeds 7..8", 1).out, "2 runs: 2 invalid");
     let run = format!("runs/replays/{}/2", here.list("runs/replays")[0]);
-    assert!(here.read(&format!("{run}/plan.yaml")).starts_with("seed: 8\n"));
+    assert!(here.read(&format!("{run}/plan.yaml")).starts_with("format: 2\nseed: 8\n"));
     assert_has(&here.schism(&format!("replay {run} --repeat 3"), 254).err, "use --times");
 }
 

@@ -37,7 +37,7 @@ fn explore_until(
     signal: Signal,
     is_done: impl Fn(&Exploration) -> bool,
 ) -> (Option<i32>, Exploration) {
-    let mut command = scratch.command(&format!("explore {words} --jobs 1 --for 15m"));
+    let mut command = scratch.command(&format!("explore {words} --jobs 1 --time-limit 15m"));
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let deadline = Instant::now() + PATIENCE;
     while !results(scratch).as_ref().is_some_and(&is_done) && Instant::now() < deadline {
@@ -70,7 +70,7 @@ fn a_bug_is_reported_once_and_its_command_shows_it_again() {
     assert!(!scratch.path(LATEST).join("scratch").exists());
 
     std::fs::rename(scratch.path(LATEST).canonicalize().unwrap(), scratch.path("moved")).unwrap();
-    let said = scratch.schism("explore --resume moved --for 0s", 1);
+    let said = scratch.schism("explore --resume moved --time-limit 0s", 1);
     assert!(said.contains(&format!("/moved/{}/smallest.yaml", bug.directory)), "{said}");
     look_at(&scratch.path("moved/report.html"), 0);
 }
@@ -84,7 +84,7 @@ fn a_resume_changes_neither_the_tier_nor_the_plan_of_a_bug() {
     scratch.schism(&format!("explore {words}"), 1);
     let directory = &results(&scratch).unwrap().bugs[0].directory;
     scratch.write(&format!("{LATEST}/{directory}/smallest.yaml"), "shrunk for another anomaly");
-    scratch.schism(&format!("explore --resume {LATEST} --for 0s"), 1);
+    scratch.schism(&format!("explore --resume {LATEST} --time-limit 0s"), 1);
     let repeat = &results(&scratch).unwrap().bugs[0].repeat;
     assert!(repeat.ends_with("/plan.yaml --network-mode relays"), "{repeat}");
 }
@@ -135,7 +135,7 @@ fn a_killed_exploration_resumes_with_all_that_it_had() {
     let (_, first) =
         explore_until(&scratch, "mine.yaml --seed 1", Signal::SIGKILL, |it| it.valid > 0);
     std::fs::remove_file(scratch.path("mine.yaml")).unwrap();
-    let said = scratch.schism(&format!("explore --resume {LATEST} --for 1s"), 0);
+    let said = scratch.schism(&format!("explore --resume {LATEST} --time-limit 1s"), 0);
     assert!(said.contains("No bug found") && said.contains("hint-replayed"), "{said}");
     assert!(said.contains("no run has finished in this invocation"), "{said}");
     let second = results(&scratch).unwrap();
@@ -168,9 +168,9 @@ fn marks_add_up_over_runs_and_show_what_was_never_reached() {
     };
     scratch.schism("run single-node --seed 1", 0);
     assert_eq!(["local-batch", "merge", "hint-replayed"].map(runs_of), ["1", "1", "never"]);
-    scratch.schism("run stand-ins --seed 1", 0);
+    scratch.schism("run fallback-replicas --seed 1", 0);
     assert_eq!(["local-batch", "hint-replayed"].map(runs_of), ["1", "1"]);
-    assert!(scratch.read("runs/stand-ins/latest/report.html").contains("hint-replayed"));
+    assert!(scratch.read("runs/fallback-replicas/latest/report.html").contains("hint-replayed"));
 }
 
 #[test]
@@ -227,7 +227,7 @@ faults: [{ partition: { shapes: [isolate], every: 1s, lasting: 1s } }, { kill: {
     let notes = scratch.schism("explore mine.yaml --time-limit 0s", 2);
     let scenarios = notes.lines().find(|it| it.starts_with("first ")).expect(&notes);
     let number = scenarios.split(',').count() + 1;
-    let words = format!("explore mine.yaml --run-numbers {number}..{number} --fail-fast --seed");
+    let words = format!("explore mine.yaml --seeds {number}..{number} --fail-fast --seed");
     // A stall of the machine leaves a run unknown.
     let decided = (1..=3).find_map(|seed| {
         let output = scratch.command(&format!("{words} {seed}")).output().unwrap();

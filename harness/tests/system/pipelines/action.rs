@@ -144,9 +144,9 @@ fn inputs_reach_schism_as_they_are_and_wrong_ones_are_named() {
     }
     let all = format!(
         r#"package: p.tgz, sha256: '{sum}', working-directory: sub, suites: "a b.yaml\nx*.yaml smoke\n", seeds: '$(id)',
-           jobs: 2, fail-fast: true, keep: all, arguments: --tier relays"#
+           jobs: 2, fail-fast: true, keep: all, arguments: --network-mode relays"#
     );
-    let call = "<run><--tier><relays><--results=schism-results><--seeds=$(id)><--jobs=2><--keep=all><--fail-fast>\
+    let call = "<run><--network-mode><relays><--results=schism-results><--seeds=$(id)><--jobs=2><--keep=all><--fail-fast>\
                 <--><a b.yaml><x1.yaml><x2.yaml><smoke>";
     for (inputs, code, said) in [
         (&*all, 0, call),

@@ -93,9 +93,9 @@ fn a_shard_that_is_missing_or_damaged_is_named_and_is_no_success() {
     here.schism("merge lacking s/2 --results completed", 0);
 
     assert_has(&here.schism("merge s s/4 --results absent", 255).out, "failed to read s/4");
-    let newer = record.replace("\"format\": 1", "\"format\": 5");
+    let newer = record.replace("\"format\": 5", "\"format\": 6");
     for (name, text, why) in
-        [("cut", &record[..record.len() / 2], "corrupted"), ("newer", &newer, "format 5")]
+        [("cut", &record[..record.len() / 2], "corrupted"), ("newer", &newer, "format 6")]
     {
         here.write("s/2/batch.json", text);
         here.schism(&format!("merge s --results {name}"), 255);

@@ -128,7 +128,7 @@ impl Place {
         let mut command = Command::new(self.home.path().join("schism"));
         command
             .args(["run", &format!("../{suite}.yaml"), "--seed", &seed.to_string()])
-            .args(["--tier", self.tier])
+            .args(["--network-mode", self.tier])
             .current_dir(self.work())
             .env("SCHISM_RUN", &self.run)
             .env("TMPDIR", self.home.path().join("tmp"))

@@ -100,10 +100,10 @@ fn one_replica_that_answers_alone_is_found_out() {
 fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
     require::namespaces();
     let workspace = Workspace::empty();
-    let text = workspace.run_suite(BRISK, "--seed 14 --tier namespaces", 0);
+    let text = workspace.run_suite(BRISK, "--seed 14 --network-mode namespaces", 0);
     assert_has(&text, "seed 14 · namespaces (");
     let first = latest(&workspace, "brisk");
-    let text = expect(workspace.command("replay --tier relays").arg(&first), 0).both();
+    let text = expect(workspace.command("replay --network-mode relays").arg(&first), 0).both();
     assert!(text.contains("seed 14 · relays (loopback)"), "{text}");
     assert!(text.contains(" with evidence") && !text.contains("left no evidence"), "{text}");
     assert!(
@@ -116,7 +116,7 @@ fn a_plan_that_is_valid_in_namespaces_is_valid_on_relays() {
 #[test]
 fn one_replica_that_answers_alone_is_found_out_on_relays_too() {
     let workspace = Workspace::empty();
-    let text = workspace.schism("demo --seed 3 --tier relays", 1).both();
+    let text = workspace.schism("demo --seed 3 --network-mode relays", 1).both();
     assert!(text.contains("stale read") && text.contains("Invalid."), "{text}");
 }
 
@@ -141,7 +141,8 @@ faults:
 #[test]
 fn relays_show_bad_links_and_refuse_what_they_cannot_show_before_a_node_starts() {
     let workspace = Workspace::empty();
-    let run = |suite: &str, code| workspace.run_suite(suite, "--seed 1 --tier relays", code);
+    let run =
+        |suite: &str, code| workspace.run_suite(suite, "--seed 1 --network-mode relays", code);
     let text = run(WEAK, 0);
     assert_has(&text, "2 faults, 2 with evidence");
     let text = run(&WEAK.replace("like: flaky", "how: { duplicate: 0.1 }"), 255);
@@ -152,8 +153,13 @@ fn relays_show_bad_links_and_refuse_what_they_cannot_show_before_a_node_starts()
 #[test]
 #[ignore = "slow tier"]
 fn runs_on_relays_do_not_meet_beside_each_other() {
-    let run =
-        || Workspace::empty().run_suite(&BRISK.replace("5s", "2s"), "--seed 15 --tier relays", 0);
+    let run = || {
+        Workspace::empty().run_suite(
+            &BRISK.replace("5s", "2s"),
+            "--seed 15 --network-mode relays",
+            0,
+        )
+    };
     std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(run))));
 }
 

@@ -10,7 +10,7 @@ use checker::{
 
 /// Returns the lines of the nemesis that earlier releases have written.
 fn released_lines() -> Vec<String> {
-    let runs = ["f72168b", "97ef80c", "3c3ef07", "f65f71c", "bc3ef6f"]
+    let runs = ["f72168b", "97ef80c", "3c3ef07", "f65f71c", "bc3ef6f", "4289224"]
         .map(|it| format!("{it}/run/history.jsonl"));
     let mut lines = Vec::new();
     for file in runs.iter().map(String::as_str).chain(["f65f71c/notes.jsonl"]) {
@@ -69,7 +69,8 @@ fn every_kind_of_released_note_is_read_and_written_unchanged() {
     ];
     let mut seen = BTreeSet::new();
     for line in released_lines() {
-        let event: Event = serde_json::from_str(&line).unwrap();
+        let mut event: Event = serde_json::from_str(&line).unwrap();
+        checker::migration::migrate_note(&mut event);
         assert_eq!(kinds.iter().find_map(|rewrite| rewrite(&event)).as_ref(), Some(&event));
         seen.insert(event.f);
     }

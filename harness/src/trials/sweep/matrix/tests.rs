@@ -200,7 +200,7 @@ fn a_run_that_finds_a_violation_is_never_inconclusive() {
     for (seed, verdict, faults) in [(1, Valid, Unknown), (2, Valid, Valid), (3, Invalid, Unknown)] {
         tally.add(seed, &outcome(&[("linearizability", verdict), ("faults", faults)]));
     }
-    let expected = "weak, partition: NOT AS PREDICTED, 3 runs of which 1 had no verdict in 12.0s";
+    let expected = "weak, cut: NOT AS PREDICTED, 3 runs of which 1 had no verdict in 12.0s";
     assert_eq!(text::progress(&tally), expected);
 }
 
@@ -209,7 +209,7 @@ fn results_that_differ_from_their_prediction_stand_out() {
     let table = "
 properties: { LIN: linearizability, NLW: lost-writes }
 table:
-  - [row, calm, cut, wipe]
+  - [row, none, partition, wipe]
   - [lww, ~, LIN✗ inversion NLW✓, LIN✗ inversion NLW✓]
   - [abd, ✓, ✓, NLW✓]
   - [weak, ~, NLW✓, NLW✓]
@@ -220,8 +220,8 @@ rows:
   abd: *row
   weak: *row
 columns:
-  calm: &column { phases: { warm-up: 1s, faults: 1s, recovery: 0s, quiesce: 9s } }
-  cut: *column
+  none: &column { phases: { warm-up: 1s, faults: 1s, recovery: 0s, quiesce: 9s } }
+  partition: *column
   wipe: *column
 ";
     let grid = parse(table).unwrap();

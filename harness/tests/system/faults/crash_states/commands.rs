@@ -259,7 +259,7 @@ fn mistakes_in_a_test_are_usage_errors() {
         (json!({"workload": ["./absent"], "check": ":"}), "", "failed to start ./absent"),
         (
             json!({"workload": "yes > log", "check": ":"}),
-            "--recording-limit 1",
+            "--trace-limit 1",
             "limit of 1 MiB; shorten",
         ),
         (json!({"workload": ":", "chek": ":"}), "", "unknown field `chek`"),
