@@ -59,7 +59,7 @@ pub(crate) enum Event {
     /// Members or weights are changed while the cluster works.
     Reshape,
     /// The careless operator acts.
-    Mistake,
+    OperatorAction,
 }
 
 /// The event queue.

@@ -46,7 +46,7 @@ impl World {
         if self.plan.is_careless() {
             self.careless.script = self.plan.mistakes.clone().into();
             let later = self.nemesis.ms(500, 2_000);
-            return self.agenda.enter(later, Event::Mistake);
+            return self.agenda.enter(later, Event::OperatorAction);
         }
         let later = self.nemesis.ms(500, 3_000);
         self.agenda.enter(later, Event::Restart);

@@ -11,7 +11,7 @@ use rand::{RngExt, SeedableRng};
 use store::Policy;
 
 use crate::agenda::{MS, Micros};
-use crate::careless::Mistake;
+use crate::careless::OperatorAction;
 use crate::cluster::Settings;
 use crate::flaw::Flaw;
 use crate::letter::Key;
@@ -68,7 +68,7 @@ pub(crate) struct Plan {
     /// Later settings, each applied while all nodes are stopped.
     pub(crate) changes: VecDeque<Settings>,
     /// The script of a careless operator; empty if the operator is careful.
-    pub(crate) mistakes: Vec<Mistake>,
+    pub(crate) mistakes: Vec<OperatorAction>,
     /// The data centre in which all clients are; `None`: anywhere.
     pub(crate) clients_in: Option<usize>,
     /// Whether members and weights change while the cluster works.

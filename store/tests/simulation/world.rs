@@ -125,7 +125,7 @@ impl World {
             Event::Start(node) => self.start(node),
             Event::Restart => self.restart_all(),
             Event::Reshape => self.reshape(),
-            Event::Mistake => self.make_mistake(),
+            Event::OperatorAction => self.make_mistake(),
         }
     }
 

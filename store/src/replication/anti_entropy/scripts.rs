@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::exchange::{Exchange, Found, Need};
 use super::reaping::{Reaping, Step};
-use super::simulation::{Mistake, Replica};
+use super::simulation::{Flaw, Replica};
 use crate::cluster::ring::NodeId;
 use crate::peer::message::Calm;
 use crate::replication::version::Record;
@@ -45,7 +45,7 @@ fn find(need: Need, [ours, theirs]: &mut [Replica; 2], transcript: &mut String) 
             (line, Found::Hashes(spans, mine, other))
         }
         Need::Keys(buckets, after) => {
-            let page = |replica: &Replica| replica.page(&buckets, after.as_ref(), Mistake::None);
+            let page = |replica: &Replica| replica.page(&buckets, after.as_ref(), Flaw::None);
             let (mine, other) = (page(ours), page(theirs));
             let line = format!("keys of {} buckets", buckets.len());
             (line, Found::Keys(mine, other))
@@ -57,7 +57,7 @@ fn find(need: Need, [ours, theirs]: &mut [Replica; 2], transcript: &mut String) 
         }
         Need::Join(key, record) => {
             if let Some(record) = record {
-                ours.join(&key, record, Mistake::None);
+                ours.join(&key, record, Flaw::None);
             }
             let own = ours.held.get(&key).cloned();
             let line = format!("n1 holds {} {}", name(&key), told(own.as_ref()));
@@ -65,7 +65,7 @@ fn find(need: Need, [ours, theirs]: &mut [Replica; 2], transcript: &mut String) 
         }
         Need::Push(key, record) => {
             let line = format!("n2 <- {} {}", name(&key), told(Some(&record)));
-            theirs.join(&key, record, Mistake::None);
+            theirs.join(&key, record, Flaw::None);
             (line, Found::Pushed(key))
         }
     };

@@ -3,7 +3,7 @@
 //!
 //! These must hold: without losses and writes, an exchange leaves both sides with the join of their
 //! records; trees updated write by write equal trees built from the records; a write is lost only
-//! if every disk that had it is; every exchange ends. Variants with one mistake each must be
+//! if every disk that had it is; every exchange ends. Variants with one flaw each must be
 //! caught.
 
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ static KEYS: LazyLock<Vec<Bytes>> = LazyLock::new(|| {
 });
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Mistake {
+pub(super) enum Flaw {
     None,
     /// An incoming record replaces the stored one.
     Replaces,
@@ -65,10 +65,10 @@ impl Replica {
         }
     }
 
-    pub(super) fn join(&mut self, key: &Bytes, record: Record, mistake: Mistake) {
-        let own = self.held.get(key).cloned().filter(|_| mistake != Mistake::Replaces);
+    pub(super) fn join(&mut self, key: &Bytes, record: Record, flaw: Flaw) {
+        let own = self.held.get(key).cloned().filter(|_| flaw != Flaw::Replaces);
         let joined = Record::join_held(own, Some(record)).expect("one of the two exists");
-        self.put(key, joined, mistake != Mistake::ForgetsTheTree);
+        self.put(key, joined, flaw != Flaw::ForgetsTheTree);
     }
 
     /// The tree built from the records, as at a start.
@@ -84,7 +84,7 @@ impl Replica {
         spans.iter().flat_map(|span| self.tree.children(*span)).collect()
     }
 
-    pub(super) fn page(&self, buckets: &[Bucket], after: Option<&Bytes>, mistake: Mistake) -> Page {
+    pub(super) fn page(&self, buckets: &[Bucket], after: Option<&Bytes>, flaw: Flaw) -> Page {
         let mut keys: Vec<_> = self
             .held
             .iter()
@@ -96,7 +96,7 @@ impl Replica {
             })
             .collect();
         keys.sort_unstable();
-        let more = keys.len() > PAGE && mistake != Mistake::ListsOnePage;
+        let more = keys.len() > PAGE && flaw != Flaw::ListsOnePage;
         keys.truncate(PAGE);
         Page { keys: keys.into_iter().map(|(_, key, digest)| (key, digest)).collect(), more }
     }
@@ -125,7 +125,7 @@ struct Session {
 }
 
 struct World {
-    mistake: Mistake,
+    flaw: Flaw,
     random: Random,
     replicas: [Replica; 3],
     sessions: BTreeMap<usize, Session>,
@@ -138,9 +138,9 @@ struct World {
 }
 
 impl World {
-    fn new(mistake: Mistake, seed: u64) -> World {
+    fn new(flaw: Flaw, seed: u64) -> World {
         World {
-            mistake,
+            flaw,
             random: Random(seed),
             replicas: Default::default(),
             sessions: BTreeMap::new(),
@@ -255,7 +255,7 @@ impl World {
                 Found::Hashes(spans, own, hashes)
             }
             Leg::Page(buckets, after, page) => {
-                let own = self.replicas[ours].page(&buckets, after.as_ref(), self.mistake);
+                let own = self.replicas[ours].page(&buckets, after.as_ref(), self.flaw);
                 Found::Keys(own, page)
             }
             Leg::Answer(found) => found,
@@ -268,14 +268,14 @@ impl World {
     }
 
     fn answer(&mut self, ours: usize, theirs: usize, need: Need) -> Leg {
-        let mistake = self.mistake;
+        let flaw = self.flaw;
         match need {
             Need::Hashes(spans) => {
                 let hashes = self.replicas[theirs].hashes(&spans);
                 Leg::Hashes(spans, hashes)
             }
             Need::Keys(buckets, after) => {
-                let page = self.replicas[theirs].page(&buckets, after.as_ref(), mistake);
+                let page = self.replicas[theirs].page(&buckets, after.as_ref(), flaw);
                 Leg::Page(buckets, after, page)
             }
             Need::Copy(key) => {
@@ -284,13 +284,13 @@ impl World {
             }
             Need::Join(key, record) => {
                 if let Some(record) = record {
-                    self.replicas[ours].join(&key, record, mistake);
+                    self.replicas[ours].join(&key, record, flaw);
                 }
                 let own = self.replicas[ours].held.get(&key).cloned();
                 Leg::Answer(Found::Joined(key, own))
             }
             Need::Push(key, record) => {
-                self.replicas[theirs].join(&key, record, mistake);
+                self.replicas[theirs].join(&key, record, flaw);
                 Leg::Answer(Found::Pushed(key))
             }
         }
@@ -325,8 +325,8 @@ impl World {
     }
 }
 
-fn run(mistake: Mistake, seed: u64) -> (World, Result<(), String>) {
-    let mut world = World::new(mistake, seed);
+fn run(flaw: Flaw, seed: u64) -> (World, Result<(), String>) {
+    let mut world = World::new(flaw, seed);
     for _ in 0..STEPS {
         world.step();
     }
@@ -338,7 +338,7 @@ fn run(mistake: Mistake, seed: u64) -> (World, Result<(), String>) {
 fn replicas_become_equal_and_lose_nothing_whatever_becomes_of_messages_and_nodes() {
     let (mut finished, mut writes) = (0, 0);
     for seed in sample(0..500) {
-        let (world, rest) = run(Mistake::None, seed);
+        let (world, rest) = run(Flaw::None, seed);
         assert_eq!(rest, Ok(()), "seed {seed}");
         // The last three exchanges of each run have no losses.
         (finished, writes) = (finished + world.finished - 3, writes + world.writes);
@@ -350,13 +350,13 @@ fn replicas_become_equal_and_lose_nothing_whatever_becomes_of_messages_and_nodes
 }
 
 #[test]
-fn every_mistake_is_seen() {
-    for (mistake, seen) in [
-        (Mistake::Replaces, "a record was lost"),
-        (Mistake::ForgetsTheTree, "a tree is not that of what is held"),
-        (Mistake::ListsOnePage, "an exchange left its sides different"),
+fn every_flaw_is_caught() {
+    for (flaw, seen) in [
+        (Flaw::Replaces, "a record was lost"),
+        (Flaw::ForgetsTheTree, "a tree is not that of what is held"),
+        (Flaw::ListsOnePage, "an exchange left its sides different"),
     ] {
-        let is_seen = |seed: &u64| run(mistake, *seed).1 == Err(seen.to_owned());
-        assert!((0..300).any(|seed| is_seen(&seed)), "{mistake:?} was not caught");
+        let is_seen = |seed: &u64| run(flaw, *seed).1 == Err(seen.to_owned());
+        assert!((0..300).any(|seed| is_seen(&seed)), "{flaw:?} was not caught");
     }
 }

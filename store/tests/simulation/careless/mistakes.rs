@@ -35,7 +35,7 @@ const ACCIDENTS: [Accident; 6] = {
 /// An action of the operator.
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "a run has only a few")]
-pub(crate) enum Mistake {
+pub(crate) enum OperatorAction {
     /// Sends a command to a random node, perhaps repeatedly.
     Send(Command),
     /// Waits for a phase of the current change, or for its end.
@@ -80,25 +80,31 @@ impl Plan {
 }
 
 /// The settings and the script for a flaw that few random scripts expose.
-fn fixed_script(flaw: Flaw) -> Option<(Settings, Vec<Mistake>)> {
-    let send = |wish, accepts_loss| Mistake::Send(Command::Change { wish, accepts_loss });
+fn fixed_script(flaw: Flaw) -> Option<(Settings, Vec<OperatorAction>)> {
+    let send = |wish, accepts_loss| OperatorAction::Send(Command::Change { wish, accepts_loss });
     let remove = |accepts_loss| send(Wish::Remove(Node::name(0)), accepts_loss);
     let reweigh = |node| send(Wish::Reweigh(Node::name(node), 0), false);
     Some(match flaw {
         Flaw::StrandedRecordsDeleted => {
-            let switch = Mistake::Await(Some(Phase::Switch));
-            (single(3), vec![reweigh(2), switch, Mistake::Destroy(0), remove(true)])
+            let switch = OperatorAction::Await(Some(Phase::Switch));
+            (single(3), vec![reweigh(2), switch, OperatorAction::Destroy(0), remove(true)])
         }
-        Flaw::GuardAsksOneNode => {
-            (single(3), vec![reweigh(2), Mistake::Await(None), Mistake::Suspend(0), remove(false)])
-        }
+        Flaw::GuardAsksOneNode => (
+            single(3),
+            vec![
+                reweigh(2),
+                OperatorAction::Await(None),
+                OperatorAction::Suspend(0),
+                remove(false),
+            ],
+        ),
         Flaw::IdentityVouchesForNoData => {
-            (narrow(2), vec![Mistake::Mishandle(0, Accident::DataDeleted)])
+            (narrow(2), vec![OperatorAction::Mishandle(0, Accident::DataDeleted)])
         }
         Flaw::OldCopyAdmitted => {
             // These are refused, and leave time for a key to be deleted and reaped.
-            let mut script = vec![Mistake::Send(Command::Cancel); 8];
-            script.push(Mistake::Mishandle(0, Accident::Restored));
+            let mut script = vec![OperatorAction::Send(Command::Cancel); 8];
+            script.push(OperatorAction::Mishandle(0, Accident::Restored));
             (narrow(2), script)
         }
         _ => return None,
@@ -123,7 +129,7 @@ struct Author {
     names: usize,
     /// The node of the last mistake, which is likely to suffer the next one too.
     subject: usize,
-    script: Vec<Mistake>,
+    script: Vec<OperatorAction>,
 }
 
 impl Author {
@@ -133,26 +139,26 @@ impl Author {
             self.add_change();
             let phases = [Phase::Copy, Phase::Copy, Phase::Switch, Phase::Switch, Phase::Leave];
             let phase = phases.get(self.random.random_range(0..=phases.len()));
-            self.script.push(Mistake::Await(phase.copied()));
+            self.script.push(OperatorAction::Await(phase.copied()));
         }
         for _ in 0..self.random.random_range(1..=3) {
             let node = self.draw_node();
             match self.random.random_range(0..14) {
-                0..=2 => self.add_outage(node, Mistake::Destroy(node)),
-                3 | 4 => self.add_outage(node, Mistake::Suspend(node)),
-                5 | 6 => self.script.push(Mistake::Send(Command::Cancel)),
+                0..=2 => self.add_outage(node, OperatorAction::Destroy(node)),
+                3 | 4 => self.add_outage(node, OperatorAction::Suspend(node)),
+                5 | 6 => self.script.push(OperatorAction::Send(Command::Cancel)),
                 7 => self.add_change(),
                 8 => {
                     let file = self.draw_keyspaces();
-                    self.script.push(Mistake::EditFile(node, file));
+                    self.script.push(OperatorAction::EditFile(node, file));
                 }
                 9 => {
                     let accidents = [Accident::Cloned, Accident::Restored];
-                    self.script.extend(accidents.map(|it| Mistake::Mishandle(node, it)));
+                    self.script.extend(accidents.map(|it| OperatorAction::Mishandle(node, it)));
                 }
                 _ => {
                     let accident = pick(&mut self.random, &ACCIDENTS);
-                    self.script.push(Mistake::Mishandle(node, accident));
+                    self.script.push(OperatorAction::Mishandle(node, accident));
                 }
             }
         }
@@ -167,13 +173,13 @@ impl Author {
             7 => Wish::Remove(node),
             _ => {
                 let keyspaces = self.draw_keyspaces();
-                return self.script.push(Mistake::Send(Command::Alter(keyspaces)));
+                return self.script.push(OperatorAction::Send(Command::Alter(keyspaces)));
             }
         };
         self.add_wish(wish);
     }
 
-    fn add_outage(&mut self, node: usize, outage: Mistake) {
+    fn add_outage(&mut self, node: usize, outage: OperatorAction) {
         self.script.push(outage);
         let wish = match self.random.random_range(0..4) {
             0 => return,
@@ -185,7 +191,7 @@ impl Author {
 
     fn add_wish(&mut self, wish: Wish) {
         let accepts_loss = self.random.random_range(0..4) == 0;
-        self.script.push(Mistake::Send(Command::Change { wish, accepts_loss }));
+        self.script.push(OperatorAction::Send(Command::Change { wish, accepts_loss }));
     }
 
     fn draw_keyspaces(&mut self) -> Keyspaces {
@@ -223,28 +229,28 @@ impl World {
         let longest = [50, 400, 1_500][self.nemesis.lot(3)];
         let mut pause = self.nemesis.ms(1, longest);
         match mistake {
-            Mistake::Send(command) => self.send_repeatedly(&command),
-            Mistake::Await(phase) => {
+            OperatorAction::Send(command) => self.send_repeatedly(&command),
+            OperatorAction::Await(phase) => {
                 let current = self.cluster.map.change.as_ref().map(|change| change.phase);
                 if current.is_some() && current != phase && self.nemesis.lot(80) > 0 {
                     self.careless.script.push_front(mistake);
                 }
                 pause = 100 * MS;
             }
-            Mistake::Destroy(node) => self.destroy(node),
-            Mistake::Suspend(node) => {
+            OperatorAction::Destroy(node) => self.destroy(node),
+            OperatorAction::Suspend(node) => {
                 self.stop(node, false);
                 let later = self.nemesis.ms(500, 4_000);
                 self.agenda.enter(later, Event::Start(node));
             }
-            Mistake::Mishandle(node, accident) => self.mishandle(node, accident),
-            Mistake::EditFile(node, file) => {
+            OperatorAction::Mishandle(node, accident) => self.mishandle(node, accident),
+            OperatorAction::EditFile(node, file) => {
                 self.note(|| format!("the file of n{} is edited", node + 1));
                 self.nodes[node].file = file;
                 self.restart(node);
             }
         }
-        self.agenda.enter(pause, Event::Mistake);
+        self.agenda.enter(pause, Event::OperatorAction);
     }
 
     /// Sends a command up to three times, each time to any node that runs.

@@ -37,13 +37,13 @@ use store::cluster::map::ClusterMap;
 
 use crate::letter::Key;
 use directories::Backup;
-pub(crate) use mistakes::Mistake;
+pub(crate) use mistakes::OperatorAction;
 
 /// The state of the careless operator; unused in other runs.
 #[derive(Default)]
 pub(crate) struct Careless {
     /// The mistakes that are still to be made.
-    pub(crate) script: VecDeque<Mistake>,
+    pub(crate) script: VecDeque<OperatorAction>,
     /// Nodes whose machines never return.
     destroyed: BTreeSet<usize>,
     /// The last copy of each node's directory.
