@@ -82,7 +82,6 @@ pub mod backup;
 pub mod client;
 pub mod clock;
 pub mod cluster;
-mod compat;
 pub mod config;
 pub mod events;
 mod glob;
@@ -103,7 +102,6 @@ mod turn;
 
 pub use bug::Bug;
 pub use client::command::Command;
-pub use compat::*;
 pub use config::{Causality, Config, Keyspace, Level, Limits, Member, Policy, Sync};
 #[doc(inline)]
 pub use instrumentation::{bug, mark};

@@ -28,7 +28,6 @@ mod cache;
 mod commit;
 mod compaction;
 mod compaction_filter;
-mod compat;
 mod completions;
 mod compression;
 mod cursor;

@@ -43,7 +43,6 @@ mod turn;
 mod update;
 mod vetting;
 
-pub use crate::compat::in_peer::*;
 pub use call_error::CallError;
 pub use link::{Link, Timing};
 pub(crate) use listener::listen_with;
