@@ -35,7 +35,6 @@ pub struct CurrentPlacement {
     is_denied: Arc<AtomicBool>,
     is_split: Arc<AtomicBool>,
     is_restored: Arc<AtomicBool>,
-    old_member: Arc<ArcSwapOption<NodeId>>,
 }
 
 impl From<Arc<Placement>> for CurrentPlacement {
@@ -50,7 +49,6 @@ impl From<Arc<Placement>> for CurrentPlacement {
             is_denied: Arc::default(),
             is_split: Arc::default(),
             is_restored: Arc::default(),
-            old_member: Arc::default(),
         }
     }
 }
@@ -127,15 +125,6 @@ impl CurrentPlacement {
     /// A node with a new directory has only its file, which may be outdated, until it reaches a member.
     pub(crate) fn set_confirmed(&self, is_confirmed: bool) {
         self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
-    }
-
-    /// A member whose release cannot read records with expiry or consensus.
-    pub(crate) fn old_member(&self) -> Option<NodeId> {
-        self.old_member.load().as_deref().cloned()
-    }
-
-    pub(crate) fn set_old_member(&self, member: Option<NodeId>) {
-        self.old_member.store(member.map(Arc::new));
     }
 
     /// Replaces the placement.

@@ -40,7 +40,6 @@ mod spare;
 
 pub use error::IdentityError;
 pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
-pub(crate) use maps::format_for;
 pub(crate) use spare::read_spare;
 
 use std::collections::BTreeMap;

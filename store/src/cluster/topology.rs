@@ -146,7 +146,7 @@ impl Topology {
 
     /// A digest that is equal on nodes with the same placement of keys and the same quorums.
     pub fn digest(&self) -> u64 {
-        // Nodes of earlier releases digest the first two fields as this text.
+        // Members compare digests, so this text is part of the peer protocol.
         let Topology { members, keyspaces, other, dead, sites, seeds, other_n, fences } = self;
         let mut text = format!("Topology {{ members: {members:?}, keyspaces: {keyspaces:?} }}");
         if other.is_some() || !dead.is_empty() {
@@ -162,11 +162,6 @@ impl Topology {
             write!(text, " {other_n:?} {fences:?}").expect("writing to a String cannot fail");
         }
         xxh3_64(text.as_bytes())
-    }
-
-    /// A digest that is equal on nodes with the same keyspaces and quorums.
-    pub fn keyspaces_digest(&self) -> u64 {
-        xxh3_64(format!("{:?}", self.keyspaces).as_bytes())
     }
 
     /// The rings that place keys.

@@ -124,7 +124,7 @@ impl fmt::Display for Level {
 }
 
 impl fmt::Debug for Level {
-    // Digests of topologies are those of this text, and earlier releases had only numbers.
+    // Digests of topologies hash this text, so it is part of the peer protocol.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }

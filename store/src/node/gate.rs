@@ -4,9 +4,7 @@
 //! A handshake must not wait for an fsync. If one side has to store something first, it is refused with
 //! [`NOT_YET`], and a later dial succeeds.
 
-mod earlier_release;
-
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::sync::Notify;
@@ -20,11 +18,13 @@ use crate::cluster::origin::credentials::Relation;
 use crate::cluster::origin::{Credentials, Origin};
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
-use crate::peer::frame::{Hello, NOT_YET, OUTDATED, PROTOCOL, PROTOCOL_WITH_ORIGINS, Welcome};
-use earlier_release::{EarlierRelease, check_unidentified, infer_credentials};
+use crate::peer::frame::{Hello, NOT_YET, OUTDATED, Welcome};
 
 /// The refusal of a listener that has no other objection. A restored dialler counts it as an approval.
 const NOT_ADMITTED: &str = "NOTYET a restored data directory has yet to be admitted";
+
+/// The refusal of a node that does not say which cluster its directory belongs to.
+pub(super) const UNIDENTIFIED: &str = "the handshake does not identify a data directory";
 
 const FROM_OLD_COPY: &str = "its data directory is an old copy, or was filled from one, and would bring back \
     keys that were deleted since. Stop all such nodes, and start them with empty directories. To keep their \
@@ -45,7 +45,6 @@ pub(super) struct Gate {
 #[derive(Default)]
 struct GateState {
     contacts: Contacts,
-    earlier_releases: BTreeMap<String, EarlierRelease>,
     adoption: Option<Adoption>,
     /// Why this node must end.
     expulsion: Option<String>,
@@ -101,12 +100,10 @@ impl Gate {
     ///
     /// # Errors
     ///
-    /// If it belongs to another cluster, or has the records of an old copy.
+    /// If it has no credentials, belongs to another cluster, or has the records of an old copy.
     pub(super) fn check_hello(&self, hello: &Hello) -> Result<Option<String>, String> {
         let own = self.credentials(&hello.from).ok_or("this is no name of a node")?;
-        let Some(other) = hello.credentials() else {
-            return self.check_earlier_release(&hello.from, &own, &infer_credentials(hello, &own));
-        };
+        let other = hello.credentials().ok_or(UNIDENTIFIED)?;
         // A stranger without a later map is no member until the operator lists it.
         let epoch = self.identity.upgrade().map_or(0, |it| it.read(Identity::epoch));
         let has_later_map = hello.epoch > epoch;
@@ -142,38 +139,15 @@ impl Gate {
         self.relation_to(node, &other)
     }
 
-    /// The protocol version with which to dial `node`.
-    pub(super) fn protocol_for(&self, node: &str) -> u32 {
-        let is_earlier =
-            self.state().earlier_releases.get(node).is_some_and(|it| it.may_be_dialled);
-        if is_earlier { PROTOCOL } else { PROTOCOL_WITH_ORIGINS }
-    }
-
     /// Returns why this node must not use a connection that it has dialled to `node`.
     pub(super) fn check_welcome(&self, node: &str, welcome: &Welcome) -> Option<String> {
         let Some(own) = self.credentials(node) else { return Some(NOT_YET.to_owned()) };
         let refusal = welcome.refusal();
-        // An earlier release describes itself only when it dials.
-        let inferred =
-            self.state().contacts.last(node).filter(|it| it.born == welcome.born).cloned();
-        if refusal.as_deref().is_some_and(earlier_release::refuses_protocol) {
-            let relation = inferred.map(|other| self.compare(node, &own, &other));
-            let listeners = &mut self.state().earlier_releases;
-            let listener = listeners.entry(node.to_owned()).or_insert_with(EarlierRelease::new);
-            listener.record_refusal(&own, relation.as_ref().map(Result::is_ok));
-            return Some(relation.and_then(Result::err).unwrap_or(NOT_YET.to_owned()));
-        }
-        // The next listener at this address may have another directory.
-        self.state().earlier_releases.remove(node);
-        let (other, checked) = match (&welcome.credentials, &inferred) {
-            (Some(other), _) => {
-                (other, self.compare(node, &own, other).map(|it| delay(it, &own, other)))
-            }
-            (None, Some(other)) => (other, self.check_earlier_release(node, &own, other)),
-            (None, None) => return check_unidentified(&own, refusal),
+        let Some(other) = &welcome.credentials else {
+            return Some(refusal.unwrap_or_else(|| UNIDENTIFIED.to_owned()));
         };
-        let delay = match checked {
-            Ok(delay) => delay,
+        let delay = match self.compare(node, &own, other) {
+            Ok(relation) => delay(relation, &own, other),
             Err(foreign) => return Some(foreign),
         };
         if self.outdates_source_of(other) {
@@ -192,17 +166,6 @@ impl Gate {
             self.news.notify_one();
         }
         refusal.or(delay)
-    }
-
-    /// An earlier release cannot adopt an origin, so it is enough that it could.
-    fn check_earlier_release(
-        &self,
-        node: &str,
-        own: &Credentials,
-        other: &Credentials,
-    ) -> Result<Option<String>, String> {
-        let relation = self.compare(node, own, other)?;
-        Ok(delay(if relation == Relation::Leads { Relation::Same } else { relation }, own, other))
     }
 
     /// Records a handshake with `node`, and returns an error if that belongs to another cluster.

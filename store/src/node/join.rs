@@ -13,7 +13,6 @@ use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::origin::Credentials;
 use crate::cluster::ring::NodeId;
-use crate::cluster::topology::Topology;
 use crate::config::Config;
 use crate::net::Address;
 use crate::peer::Transport;
@@ -30,21 +29,18 @@ const PAUSE: Duration = Duration::from_millis(200);
 const QUIET_ROUNDS: u32 = 50;
 
 /// The state of the cluster, as a running member reports it.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ClusterState {
     /// `None` while the files have the members.
     pub(super) map: Option<ClusterMap>,
-    /// `None` from an earlier release.
-    pub(super) keyspaces: Option<Keyspaces>,
-    /// The digest of its topology; 0 from an earlier release.
+    pub(super) keyspaces: Keyspaces,
+    /// The digest of its topology.
     pub(super) topology: u64,
     /// See [`Introduction::is_unproven`].
-    #[serde(default)]
     pub(super) is_unproven: bool,
     /// Whether its members do not include the node that asked.
-    #[serde(default)]
     pub(super) denies_membership: bool,
-    /// `None` from an earlier release.
+    /// `None` if the member is shutting down.
     pub(super) credentials: Option<Credentials>,
 }
 
@@ -76,12 +72,7 @@ pub(super) async fn query(
         ..Hello::new(&config.cluster, &config.node, node)
     };
     match request(transport, address, &hello, limit).await {
-        Ok(text) => Ok(crate::yaml::parse(&text).ok().or_else(|| {
-            Some(ClusterState {
-                map: Some(crate::yaml::parse(&text).ok()?),
-                ..ClusterState::default()
-            })
-        })),
+        Ok(text) => Ok(crate::yaml::parse(&text).ok()),
         Err(HandshakeError::Refused(refusal)) => {
             let why = [OUTDATED, DUPLICATE].into_iter().find_map(|it| refusal.strip_prefix(it));
             why.map_or(Ok(None), |why| Err(StartError::Join(format!("`{node}` refuses: {why}"))))
@@ -108,7 +99,6 @@ pub(super) async fn ask(
         for other in others() {
             let hello = Hello {
                 joins: Some(joins.clone()),
-                keyspaces: Topology::of(config).keyspaces_digest(),
                 replaces: config.replaces.clone(),
                 accepts_loss: config.accept_loss,
                 introduction: Some(Introduction {

@@ -43,7 +43,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::gate::Gate;
 use super::settings::own_entry;
-use crate::cluster::identity::{FORMAT_WITH_HOST_NAMES, IdentityFile, State, format_for};
+use crate::cluster::identity::{IdentityFile, State};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Roster, is_routable};
@@ -298,20 +298,7 @@ impl Maps {
             (ClusterMap { epoch: map.epoch + 1, ..map.clone() }, own_entry(&self.file));
         let entry = next.members.iter_mut().find(|it| it.node == own.node)?;
         set_addresses(entry, Some(own.client_address()), Some(own.peer_address()));
-        (map.epoch > 0 && next.members != map.members && self.too_old_for(&next).is_none())
-            .then_some(next)
-    }
-
-    /// A member that would misread `map`, according to its last report.
-    fn too_old_for(&self, map: &ClusterMap) -> Option<NodeId> {
-        let needed = Some(format_for(map)).filter(|it| *it >= FORMAT_WITH_HOST_NAMES)?;
-        let is_old = |node: &NodeId| {
-            let reports = &self.volatile().reports;
-            reports
-                .get(node)
-                .is_some_and(|it| it.status.as_ref().is_none_or(|it| it.format < needed))
-        };
-        self.coordinator.peers.nodes().into_iter().find(|it| !map.dead.contains(it) && is_old(it))
+        (map.epoch > 0 && next.members != map.members).then_some(next)
     }
 
     /// Whether this node should propose `next`, which could have been decided since `waited`. Only

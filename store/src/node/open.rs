@@ -234,7 +234,6 @@ fn dial(
             hello.named_address = own.to_string();
         }
         let Some(file) = weak.upgrade() else { return vec![listed] };
-        hello.protocol = gate.protocol_for(&hello.to);
         let credentials = gate.credentials(&hello.to).map(Box::new);
         file.read(|identity| {
             hello.introduction = Some(Introduction {

@@ -153,7 +153,7 @@ pub(super) fn own_entry(config: &Config) -> &Member {
 fn keyspaces_of(running: &Running) -> Vec<Keyspaces> {
     let are_all_unproven = running.values().all(|it| it.is_unproven);
     let counted = running.values().filter(|it| are_all_unproven || !it.is_unproven);
-    counted.filter_map(|it| it.keyspaces.clone()).collect()
+    counted.map(|it| it.keyspaces.clone()).collect()
 }
 
 /// Whether the file has changed since the last start in a way that concerns other members.
@@ -193,8 +193,7 @@ fn refuse_rolling_membership_change(
 fn is_corrected(identity: &Identity, chosen: &Keyspaces, running: &Running) -> bool {
     let confirms = |member: &ClusterState| {
         let is_ahead = member.map.as_ref().is_some_and(|it| it.epoch > identity.epoch());
-        member.keyspaces.as_ref() == Some(chosen)
-            && (is_ahead || (identity.is_unproven() && !member.is_unproven))
+        member.keyspaces == *chosen && (is_ahead || (identity.is_unproven() && !member.is_unproven))
     };
     identity.roster.other_keyspaces.contains(&chosen.digest()) || running.values().any(confirms)
 }

@@ -46,7 +46,7 @@ pub struct TellMap {
     /// A decided map that the receiver may lack, as YAML.
     #[prost(string, optional, tag = "2")]
     pub map: Option<String>,
-    /// The state of the sender; absent if its release does not report it.
+    /// The state of the sender.
     #[prost(message, optional, boxed, tag = "3")]
     pub status: Option<Box<Status>>,
     /// In a request: keyspaces in which to look for a value. Those that are being purged are emptied

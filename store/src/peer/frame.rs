@@ -24,10 +24,10 @@ use crate::cluster::origin::Credentials;
 
 /// `schm`; detects connections of other protocols.
 pub const MAGIC: u32 = 0x7363_686d;
-/// The protocol version that every release understands.
-pub const PROTOCOL: u32 = 1;
-/// Has the same messages, and demands that the listener checks the dialler's [`Credentials`].
-pub(crate) const PROTOCOL_WITH_ORIGINS: u32 = 2;
+/// The protocol version. Both sides of a connection between members check the other's [`Credentials`].
+pub const PROTOCOL: u32 = 2;
+/// The lowest version of a join or a start-up query, which are the same in both versions.
+const JOIN_PROTOCOL_MIN: u32 = 1;
 const HANDSHAKE_BYTES: usize = 2048;
 /// First word of a refusal after which the dialler must stop: its data directory is outdated.
 pub const OUTDATED: &str = "OUTDATED ";
@@ -87,7 +87,7 @@ pub struct Hello {
     /// [`MAGIC`].
     #[prost(fixed32, tag = "1")]
     pub magic: u32,
-    /// [`PROTOCOL`], or a later version.
+    /// [`PROTOCOL`].
     #[prost(uint32, tag = "2")]
     pub protocol: u32,
     /// The cluster in the dialler's configuration.
@@ -99,11 +99,10 @@ pub struct Hello {
     /// The node that the dialler expects at this address.
     #[prost(string, tag = "5")]
     pub to: String,
-    /// The request deadline of the dialler in milliseconds; 0 if its release does not send it.
+    /// The request deadline of the dialler in milliseconds.
     #[prost(uint64, tag = "6")]
     pub deadline_ms: u64,
-    /// The number of the start that created the dialler's data directory; 0 if its release does not
-    /// send it.
+    /// The number of the start that created the dialler's data directory.
     #[prost(uint64, tag = "7")]
     pub born: u64,
     /// The entry of the dialler in a configuration, as YAML, if it wants to become a member; empty if
@@ -116,10 +115,8 @@ pub struct Hello {
     /// The epoch of the dialler's map of the cluster; 0 if it has none.
     #[prost(uint64, tag = "10")]
     pub epoch: u64,
-    /// A digest of the keyspaces and their quorums, from a dialler that wants to become a member.
-    #[prost(uint64, tag = "11")]
-    pub keyspaces: u64,
-    /// The process and the directory of the dialler; absent if its release does not send them.
+    // Tag 11 is reserved.
+    /// The process and the directory of the dialler.
     #[prost(message, optional, tag = "12")]
     pub introduction: Option<Introduction>,
     /// Whether it replaces a member even if that may hold the only copies of acknowledged writes.
@@ -135,14 +132,13 @@ pub struct Hello {
 pub(crate) struct Welcome {
     #[prost(string, tag = "1")]
     refusal: String,
-    /// The number of the start that created the listener's data directory; 0 if its release does
-    /// not send it.
+    /// The number of the start that created the listener's data directory.
     #[prost(uint64, tag = "2")]
     pub(crate) born: u64,
     /// To a dialler that joins: the map of the cluster with it, as YAML.
     #[prost(string, optional, tag = "3")]
     map: Option<String>,
-    /// The cluster of the listener's directory; absent if its release does not send it.
+    /// The cluster of the listener's directory; absent for a join, and for a misaddressed dialler.
     #[prost(message, optional, tag = "4")]
     pub(crate) credentials: Option<Credentials>,
 }
@@ -176,7 +172,7 @@ pub enum HandshakeError {
     Outdated,
 }
 
-/// Part of the refusal of a dialler that the listener does not list. Every release sends these words.
+/// Part of the refusal of a dialler that the listener does not list. Diallers search for these words.
 pub(super) const NOT_A_MEMBER: &str = "is no other member of";
 
 impl Hello {
@@ -204,9 +200,10 @@ impl Hello {
         if self.magic != MAGIC {
             return Some("this is not the peer protocol of a store".into());
         }
-        if !(PROTOCOL..=PROTOCOL_WITH_ORIGINS).contains(&self.protocol) {
+        let lowest = if self.joins.is_some() { JOIN_PROTOCOL_MIN } else { PROTOCOL };
+        if !(lowest..=PROTOCOL).contains(&self.protocol) {
             return Some(format!(
-                "unsupported protocol version {}; expected {PROTOCOL} or {PROTOCOL_WITH_ORIGINS}",
+                "unsupported protocol version {}; expected {PROTOCOL}. CHANGELOG.md has the upgrade steps",
                 self.protocol
             ));
         }
@@ -224,7 +221,7 @@ impl Hello {
 }
 
 /// Opens a connection as the dialler. Also returns the number of the start that created the
-/// listener's data directory; 0 if its release does not send it.
+/// listener's data directory.
 pub async fn greet(stream: TcpStream, hello: &Hello) -> Result<(Frames, u64), HandshakeError> {
     stream.set_nodelay(true)?;
     greet_on(stream, hello, Welcome::refusal).await
@@ -347,11 +344,21 @@ mod tests {
     }
 
     #[test]
+    fn joins_and_queries_may_have_protocol_1() {
+        for joins in ["", "node: n3"] {
+            let joins = Some(joins.to_owned());
+            let hello = Hello { protocol: 1, joins, ..Hello::new("demo", "n3", "n2") };
+            assert_eq!(hello.refusal_to_join("demo", "n2"), None);
+        }
+    }
+
+    #[test]
     fn every_mismatch_is_refused_in_words() {
         let good = Hello::new("demo", "n1", "n2");
         let cases = [
             (Hello { magic: 7, ..good.clone() }, "not the peer protocol"),
-            (Hello { protocol: 3, ..good.clone() }, "protocol version 3; expected 1"),
+            (Hello { protocol: 3, ..good.clone() }, "protocol version 3; expected 2"),
+            (Hello { protocol: 1, ..good.clone() }, "protocol version 1; expected 2"),
             (Hello::new("other", "n1", "n2"), "cluster `demo`, not `other`"),
             (Hello::new("demo", "n1", "n3"), "node `n2`, not `n3`"),
             (Hello::new("demo", "n9", "n2"), "`n9` is no other member"),

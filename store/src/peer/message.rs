@@ -20,7 +20,7 @@ pub use super::holdings::{Holdings, TellHoldings};
 pub use super::status::{Introduction, RosterEntry, Status};
 pub use super::update::ReplicaUpdate;
 
-/// The refusal of a request that this release does not know. Every release answers with this text.
+/// The refusal of a request that this release does not know.
 pub const TOO_OLD: &str = "ERR this node is too old to know what is asked";
 
 /// A request, with the number that its answer must carry.
@@ -408,7 +408,7 @@ mod tests {
         assert_eq!(hex(&request), "0801aa01060a016b120172");
         let response = Response { id: 1, answer: Some(Answer::Done(Done {})) };
         assert_eq!(hex(&response), "08011200");
-        assert_eq!(hex(&Hello::new("c", "n1", "n2")), "0d6d68637310011a016322026e312a026e32");
+        assert_eq!(hex(&Hello::new("c", "n1", "n2")), "0d6d68637310021a016322026e312a026e32");
     }
 
     #[test]

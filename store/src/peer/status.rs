@@ -33,14 +33,13 @@ pub struct Introduction {
     /// Whether its directory is new, and its keyspaces may be those of an outdated file.
     #[prost(bool, tag = "8")]
     pub is_unproven: bool,
-    /// The latest format of records that it can read; 0 means 1.
+    /// The latest format of records that it can read.
     #[prost(uint32, tag = "9")]
     pub record_format: u32,
-    /// The rights of its clients without a password, one bit for each. Only in handshakes, and absent
-    /// from those of earlier releases.
+    /// The rights of its clients without a password, one bit for each. Only in handshakes.
     #[prost(uint32, optional, tag = "10")]
     pub anonymous_rights: Option<u32>,
-    /// The cluster of its directory; absent if it has no directory yet, or an earlier release.
+    /// The cluster of its directory; absent if it has no directory yet.
     #[prost(message, optional, boxed, tag = "11")]
     pub credentials: Option<Box<Credentials>>,
 }
@@ -89,7 +88,7 @@ pub struct Status {
     /// What it remembers of the other members, for a receiver that has a new disk or cannot reach them.
     #[prost(message, repeated, tag = "9")]
     pub roster: Vec<RosterEntry>,
-    /// The latest directory format that its release knows; 0 if that is below 7.
+    /// The latest directory format that it can read.
     #[prost(uint32, tag = "10")]
     pub format: u32,
 }

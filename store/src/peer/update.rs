@@ -23,7 +23,7 @@ pub struct ReplicaUpdate {
     /// differ.
     #[prost(uint64, tag = "5")]
     pub left_ms: u64,
-    /// The name of the level, if it is not a number. Earlier releases know only `w`.
+    /// The name of the level, if it is not a number. It then overrides `w`.
     #[prost(string, tag = "6")]
     pub level: String,
 }

@@ -255,13 +255,6 @@ impl CatchUp {
         }
     }
 
-    /// Stops waiting for a member that runs an earlier release and cannot report its holdings. It
-    /// has the topology it always had, because changes are made only after the upgrade.
-    pub fn excuse(&mut self, member: &NodeId) {
-        self.holders.remove(member);
-        self.unsettled.remove(member);
-    }
-
     /// The members that reads of this tree wait for, in ascending order; `primaries` are its
     /// replicas.
     pub fn missing<'a>(

@@ -11,6 +11,7 @@ use crate::cluster::map::{ClusterMap, Wish};
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
 use crate::config::Member;
+use crate::node::gate::UNIDENTIFIED;
 use crate::node::join::ClusterState;
 use crate::node::warnings;
 use crate::peer::frame::{DUPLICATE, Hello, NOT_YET, OUTDATED};
@@ -31,9 +32,7 @@ impl Maps {
     pub(in crate::node) fn vet(&self, hello: &Hello, delay: Option<String>) -> Option<String> {
         let from = NodeId::new(&hello.from).ok()?;
         let Some(introduction) = &hello.introduction else {
-            self.record_opinion(&from, Opinion::default());
-            self.confirm_settings(hello.epoch);
-            return delay;
+            return Some(UNIDENTIFIED.to_owned());
         };
         if self.is_open_newcomer(&from, introduction)
             || self.end_if_unprotected(&from, introduction)
@@ -60,11 +59,7 @@ impl Maps {
         let other_keyspaces = differs.then_some(introduction.keyspaces);
         self.record_opinion(
             &from,
-            Opinion {
-                other_keyspaces,
-                is_unproven: introduction.is_unproven,
-                record_format: introduction.record_format,
-            },
+            Opinion { other_keyspaces, is_unproven: introduction.is_unproven },
         );
         if differs {
             return Some(format!(
@@ -112,10 +107,7 @@ impl Maps {
     /// Tells a node that is not connected the state of the cluster, or why it must not start.
     pub(in crate::node) async fn answer_query(&self, hello: &Hello) -> Result<String, String> {
         let map = self.identity.map();
-        let Some(introduction) = &hello.introduction else {
-            // An earlier release expects only the map.
-            return map.as_ref().map(text).ok_or_else(String::new);
-        };
+        let introduction = hello.introduction.as_ref().ok_or(UNIDENTIFIED)?;
         let from = NodeId::new(&hello.from).map_err(|error| error.to_string())?;
         // A node that has no boot number yet does not listen either, so any answer is from another process.
         let ping =
@@ -129,7 +121,7 @@ impl Maps {
         if self.is_open_newcomer(&from, introduction) {
             return Err(format!("{OUTDATED}{UNPROTECTED}"));
         }
-        let (keyspaces, topology) = (Some(self.keyspaces()), self.identity.topology().digest());
+        let (keyspaces, topology) = (self.keyspaces(), self.identity.topology().digest());
         let is_unproven = self.identity.read(Identity::is_unproven);
         let denies_membership = !self.coordinator.peers.has(&hello.from);
         let credentials = self.gate.credentials(&hello.from);
@@ -152,18 +144,12 @@ impl Maps {
         if member.node != hello.from {
             return Err(format!("`{}` cannot join as `{}`", hello.from, member.node));
         }
-        if self.may_be_more_open(hello.introduction.as_ref()) {
+        let introduction = hello.introduction.as_ref().ok_or(UNIDENTIFIED)?;
+        if self.may_be_more_open(introduction) {
             return Err(UNPROTECTED.to_owned());
         }
         let current = self.current();
-        let has_same_keyspaces = match &hello.introduction {
-            Some(introduction) => introduction.keyspaces == self.keyspaces().digest(),
-            None if current.needs_format_6() => {
-                return Err("its release is too old: upgrade it".to_owned());
-            }
-            None => hello.keyspaces == self.identity.topology().keyspaces_digest(),
-        };
-        if !has_same_keyspaces {
+        if introduction.keyspaces != self.keyspaces().digest() {
             return Err(OTHER_KEYSPACES.to_owned());
         }
         if has_joined(&current, &member) {

@@ -9,7 +9,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::time::sleep;
 
 use super::{ChangeError, Maps, POLL_TIMEOUT, TICK, blocking, text};
-use crate::cluster::agreement::{Accepted, Ballot, Progress, Proposal, Question, Vote, Votes};
+use crate::cluster::agreement::{Accepted, Ballot, Progress, Proposal, Question, Vote};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
@@ -133,25 +133,6 @@ impl Maps {
                 Progress::Pending => unreachable!("the loop ends with another state"),
             }
         }
-    }
-
-    /// Returns the votes of a member whose release does not report them, by asking it for a new promise.
-    /// After `None`, try again.
-    pub(super) async fn fetch_votes(&self, member: &NodeId, epoch: u64) -> Option<Votes> {
-        let round = self.round.fetch_add(1, Ordering::Relaxed) + 1;
-        let (ballot, mut votes) = (Ballot { round, by: self.me().clone() }, Votes::default());
-        match self.ask_vote(member, epoch, &ballot, &Question::Prepare).await.1? {
-            Vote::Refused(higher) => {
-                self.round.fetch_max(higher.round, Ordering::Relaxed);
-                return None;
-            }
-            Vote::Promised(Some(accepted)) => {
-                votes.answer(&accepted.ballot, &Question::Accept(accepted.map));
-            }
-            Vote::Promised(None) | Vote::Accepted => {}
-        }
-        votes.answer(&ballot, &Question::Prepare);
-        Some(votes)
     }
 
     async fn ask_vote(

@@ -14,8 +14,7 @@ use crate::cluster::map::{ClusterMap, Refusal, Wish};
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
 use crate::node::check::WEIGHT_MAX;
-use crate::peer::CallError;
-use crate::peer::message::{Status, TOO_OLD};
+use crate::peer::message::Status;
 
 /// How long a change waits for the end of the last one. Shorter than a handshake.
 const SETTLING: Duration = Duration::from_millis(1200);
@@ -108,10 +107,6 @@ impl Maps {
     /// Surveys the members, and fails if too few of them can vote.
     async fn survey_majority(self: &Arc<Self>) -> Result<Survey, ChangeError> {
         let survey = self.survey().await;
-        let is_too_old = |answer: &Result<_, _>| matches!(answer, Err(CallError::Refused(why)) if why == TOO_OLD);
-        if let Some((node, _)) = survey.iter().find(|(_, answer)| is_too_old(answer)) {
-            return Err(ChangeError::TooOld(node.clone()));
-        }
         // If all are up, those that abstain are about to recover their votes.
         if survey.values().all(Result::is_ok) {
             return Ok(survey);
@@ -138,11 +133,6 @@ impl Maps {
         {
             return Err(ChangeError::Alive(node.clone()));
         }
-        let mut old =
-            survey.iter().filter(|(node, answer)| answer.is_ok() && !statuses.contains_key(node));
-        if let Some((node, _)) = old.next().filter(|_| next.needs_format_6()) {
-            return Err(ChangeError::TooOld(node.clone()));
-        }
         if !accepts_loss {
             let lost_disks = statuses.iter().filter(|(_, it)| it.has_lost_disk);
             self.refuse_loss(current, &next, &lost_disks.map(|(node, _)| node.clone()).collect())?;
@@ -155,9 +145,6 @@ impl Maps {
                     status.introduction.peer().map(Into::into),
                 );
             }
-        }
-        if let Some(node) = self.too_old_for(&next) {
-            return Err(ChangeError::TooOld(node));
         }
         self.propose(next).await
     }

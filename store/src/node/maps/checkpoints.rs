@@ -7,8 +7,7 @@ use std::time::Duration;
 use super::status::Survey;
 use super::{Maps, TICK, blocking};
 use crate::node::claim;
-use crate::peer::CallError;
-use crate::peer::message::{TOO_OLD, TellMap};
+use crate::peer::message::TellMap;
 use crate::replication::layout;
 
 /// Timeout for a member to store a checkpoint and report it.
@@ -65,8 +64,7 @@ impl Maps {
 }
 
 fn require_all(answers: Survey) -> Result<(), String> {
-    answers.into_iter().try_for_each(|(node, answer)| match answer {
-        Err(CallError::Refused(why)) if why == TOO_OLD => Ok(()),
-        answer => answer.map(drop).map_err(|error| format!("{node}: {error}")),
-    })
+    answers
+        .into_iter()
+        .try_for_each(|(node, answer)| answer.map(drop).map_err(|error| format!("{node}: {error}")))
 }

@@ -10,15 +10,13 @@ use tokio::time::timeout;
 use super::{Maps, TICK, Volatile};
 use crate::cluster::identity::Identity;
 use crate::cluster::ring::NodeId;
-use crate::replication::version::LATEST_RECORD_FORMAT;
 
 /// The keyspaces of a member, compared with those of this node.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(super) struct Opinion {
     /// Their digest, if they differ.
     pub(super) other_keyspaces: Option<u64>,
     pub(super) is_unproven: bool,
-    pub(super) record_format: u32,
 }
 
 impl Maps {
@@ -26,15 +24,12 @@ impl Maps {
     pub(super) fn record_opinion(&self, member: &NodeId, opinion: Opinion) {
         let own = Opinion {
             other_keyspaces: None,
-            record_format: LATEST_RECORD_FORMAT.into(),
             is_unproven: self.identity.read(Identity::is_unproven),
         };
         let Volatile { opinions, roster, .. } = &mut *self.volatile();
         opinions.insert(member.clone(), opinion);
         opinions.retain(|node, _| self.coordinator.peers.has(node.as_str()));
         roster.other_keyspaces = opinions.values().filter_map(|it| it.other_keyspaces).collect();
-        let old = opinions.iter().find(|(_, it)| it.record_format < own.record_format);
-        self.coordinator.placement.set_old_member(old.map(|(node, _)| node.clone()));
         self.coordinator.placement.set_outvoted(is_outvoted(opinions.values().chain([&own])));
     }
 

@@ -28,8 +28,6 @@ pub(in crate::node) enum ChangeError {
         "`{0}` is up: decommission it with `schism store leave`, or wait until it is marked down"
     )]
     Alive(NodeId),
-    #[error("`{0}` runs a release that cannot make this change: upgrade it first")]
-    TooOld(NodeId),
     #[error(
         "members would be removed that may hold the only copies of acknowledged writes in \
          keyspace `{0}`. If they are lost, run `schism store remove` with `--accept-loss` \
@@ -58,10 +56,7 @@ impl ChangeError {
     pub(super) fn may_pass(&self) -> bool {
         match self {
             ChangeError::Refused(why) => matches!(why, Refusal::UnderWay(_)),
-            ChangeError::Invalid(_)
-            | ChangeError::TooOld(_)
-            | ChangeError::Loss(_)
-            | ChangeError::NotEmpty(_) => false,
+            ChangeError::Invalid(_) | ChangeError::Loss(_) | ChangeError::NotEmpty(_) => false,
             _ => true,
         }
     }

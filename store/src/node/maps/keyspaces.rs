@@ -136,10 +136,6 @@ impl Maps {
         if change.from != self.keyspaces() {
             return Err(ChangeError::Overtaken);
         }
-        let has_consensus = change.to.iter().any(|(_, it)| it.policy == Policy::Consensus);
-        if let Some(node) = self.coordinator.placement.old_member().filter(|_| has_consensus) {
-            return Err(ChangeError::TooOld(node));
-        }
         check::keyspaces_of(&change.to.applied_to(&self.file), self.current().members)
             .or_else(|error| invalid(error.0.join("; ")))?;
         if change.accept_loss { Ok(()) } else { self.require_empty(change.incompatible()).await }

@@ -10,7 +10,7 @@ use crate::config::{Config, Right};
 use crate::peer::message::Introduction;
 
 pub(super) const UNPROTECTED: &str = "the cluster requires passwords, and this new or restored node would serve its data \
-    without one. Copy the section `auth` from the file of a member, and use the same release";
+    without one. Copy the section `auth` from the file of a member";
 
 const ALL_RIGHTS: u32 = 0b111;
 
@@ -29,21 +29,19 @@ pub(in crate::node) fn anonymous_rights(config: &Config) -> u32 {
 
 impl Maps {
     /// Whether a node may grant anonymous clients a right that this one does not.
-    pub(super) fn may_be_more_open(&self, other: Option<&Introduction>) -> bool {
-        let rights = other.and_then(|it| it.anonymous_rights).unwrap_or(ALL_RIGHTS);
+    pub(super) fn may_be_more_open(&self, other: &Introduction) -> bool {
+        let rights = other.anonymous_rights.unwrap_or(ALL_RIGHTS);
         rights & !anonymous_rights(&self.file) != 0
     }
 
     /// Whether `node` has a new or restored directory, and is more open than this established member.
     pub(super) fn is_open_newcomer(&self, node: &NodeId, other: &Introduction) -> bool {
         let history = self.volatile().roster.members.get(node).cloned().unwrap_or_default();
-        // The first query of an earlier release shows a new directory only by what it lacks.
-        let is_new = (other.is_unproven || *other == Introduction::default())
-            && !is_among(other.checkpoint, &history.checkpoints);
+        let is_new = other.is_unproven && !is_among(other.checkpoint, &history.checkpoints);
         let is_distrusted =
             !other.is_unproven && other.credentials.as_ref().is_some_and(|it| !it.is_established);
         (is_new || is_distrusted)
-            && self.may_be_more_open(Some(other))
+            && self.may_be_more_open(other)
             && !self.identity.read(Identity::is_unproven)
     }
 

@@ -203,11 +203,8 @@ impl Maps {
         self.adopt_from_report(report).await?;
         if let Some(status) = &report.status {
             self.record_introduction(from, &status.introduction);
-            let Introduction { is_unproven, record_format, .. } = status.introduction;
-            self.record_opinion(
-                from,
-                Opinion { other_keyspaces: None, is_unproven, record_format },
-            );
+            let is_unproven = status.introduction.is_unproven;
+            self.record_opinion(from, Opinion { other_keyspaces: None, is_unproven });
             let roster = &mut self.volatile().roster;
             roster.used.extend(status.used.iter().cloned());
             for entry in &status.roster {

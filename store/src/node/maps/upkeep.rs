@@ -11,8 +11,7 @@ use super::{Maps, TICK, blocking};
 use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
 use crate::node::directory;
-use crate::peer::CallError;
-use crate::peer::message::{TOO_OLD, TellMap};
+use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
 
 /// The shortest time between two checkpoints, each of which costs every member an fsync.
@@ -70,21 +69,14 @@ impl Maps {
     async fn recover_votes(&self, survey: &Survey) -> Result<(), String> {
         let epoch = self.identity.read(Identity::epoch);
         let mut merged = Votes::default();
-        for (node, answer) in survey {
+        for answer in survey.values() {
             match answer {
                 Ok(TellMap { epoch: its, status: Some(status), .. })
                     if *its == epoch && !status.votes.is_empty() =>
                 {
                     merged.merge(crate::yaml::parse(&status.votes).map_err(|it| it.to_string())?);
                 }
-                Ok(TellMap { epoch: its, status: None, .. }) if *its == epoch => {
-                    let Some(votes) = self.fetch_votes(node, epoch + 1).await else {
-                        return Ok(());
-                    };
-                    merged.merge(votes);
-                }
-                Ok(report) if report.epoch <= epoch => {}
-                Err(CallError::Refused(why)) if why == TOO_OLD => {}
+                Ok(TellMap { epoch: its, status: Some(_), .. }) if *its <= epoch => {}
                 _ => return Ok(()),
             }
         }

@@ -9,7 +9,7 @@ pub struct Gossip {
     /// Rumours that the receiver may lack.
     #[prost(message, repeated, tag = "2")]
     pub rumours: Vec<WireRumour>,
-    /// The reading of the sender's clock for deletes; 0 if its release has none.
+    /// The reading of the sender's clock for deletes.
     #[prost(uint64, tag = "3")]
     pub tag_clock: u64,
 }

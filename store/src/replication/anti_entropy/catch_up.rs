@@ -15,7 +15,7 @@ use crate::cluster::identity::State;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
 use crate::peer::CallError;
-use crate::peer::message::{Answer, Ask, TOO_OLD, TellHoldings};
+use crate::peer::message::{Answer, Ask, TellHoldings};
 use crate::replication::replica::Replica;
 
 /// Pause between two rounds while the node has not caught up.
@@ -85,11 +85,8 @@ impl AntiEntropy {
             let asked = self.replica.age();
             match self.peers.call(&member, ask, Instant::now() + HOLDINGS).await {
                 Ok(Answer::Holdings(holdings)) => {
-                    self.replica.receive_holdings(&member, Some(&holdings), asked);
+                    self.replica.receive_holdings(&member, &holdings, asked);
                     return Some((member, holdings));
-                }
-                Err(CallError::Refused(why)) if why == TOO_OLD => {
-                    self.replica.receive_holdings(&member, None, asked);
                 }
                 other => tracing::debug!("{member} did not report its replica sets: {other:?}"),
             }

@@ -110,7 +110,7 @@ impl Coordinator {
         home: Arc<Home>,
         goal: Goal,
     ) -> Result<Begun, Failure> {
-        self.check_expiry(&home)?;
+        Self::check_expiry(&home)?;
         if home.settings.quorum == Quorum::Sloppy {
             let why =
                 "has sloppy quorums, which may miss the value: write it again with SET and EX";
@@ -123,16 +123,11 @@ impl Coordinator {
     }
 
     /// Fails if the values of `home` cannot have an expiry time.
-    pub(crate) fn check_expiry(&self, home: &Home) -> Result<(), Failure> {
+    pub(crate) fn check_expiry(home: &Home) -> Result<(), Failure> {
         if home.settings.policy == Policy::Siblings {
             return Err(unsupported(home, "has several values for a key, which cannot expire"));
         }
-        match self.placement.old_member().filter(|node| self.peers.has(node.as_str())) {
-            Some(node) => {
-                Err(Failure::Refused(format!("values cannot expire until `{node}` is upgraded")))
-            }
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// Whether all writes to the keys of `home` are atomic operations.

@@ -85,7 +85,7 @@ impl Coordinator {
         if home.settings.policy == Policy::Consensus && !is_met_by_majority(w, home) {
             return Err(unsupported(home, "writes to a majority, and cannot wait for this W"));
         }
-        change.expires_ms.map_or(Ok(()), |_| self.check_expiry(home))?;
+        change.expires_ms.map_or(Ok(()), |_| Self::check_expiry(home))?;
         let context = parse(&change.context, key)?;
         self.check_context(&context, home)?;
         if home.settings.policy != Policy::Siblings && !context.vector().is_empty() {

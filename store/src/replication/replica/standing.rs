@@ -173,13 +173,9 @@ impl Replica {
     }
 
     /// Takes a member's report of the misplaced records it holds, which was `asked` for at this
-    /// time since the start of this node. `None`: the member runs a release that does not report
-    /// them.
-    pub fn receive_holdings(&self, member: &NodeId, holdings: Option<&Holdings>, asked: Duration) {
+    /// time since the start of this node.
+    pub fn receive_holdings(&self, member: &NodeId, holdings: &Holdings, asked: Duration) {
         let now = self.age();
-        self.standing.change(|catch_up| match holdings {
-            Some(holdings) => catch_up.receive(member, holdings, asked, now),
-            None => catch_up.excuse(member),
-        });
+        self.standing.change(|catch_up| catch_up.receive(member, holdings, asked, now));
     }
 }

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use store::client::resp::{Reply, ReplyDecoder, encode_request};
-use store::cluster::topology::Topology;
+use store::cluster::keyspaces::Keyspaces;
 use store::node::machine::Machine;
-use store::peer::frame::{Hello, ask_to_join};
-use store::peer::message::{Answer, Ask};
+use store::peer::frame::{Hello, ask_to_join, greet};
+use store::peer::message::{Answer, Ask, Introduction};
 use store::peer::{CallError, Link, Timing};
 use store::{Config, EndError, Node, StartError};
 use tempfile::TempDir;
@@ -259,10 +259,31 @@ members: [{}]
         let config = &self.configs[&node];
         let member = config.members.iter().find(|member| member.node == config.node).unwrap();
         let hello = Hello::new(&config.cluster, &format!("n{from}"), &config.node);
+        let connect = async || {
+            // The node's own credentials show the same cluster. They change when that gets its ID.
+            let introduction = Some(self.introduction(node));
+            let query = Hello { joins: Some(String::new()), introduction, ..hello.clone() };
+            let state = ask_to_join(TcpStream::connect(member.peer).await?, &query).await?;
+            let state: serde_yaml::Value = serde_yaml::from_str(&state).unwrap();
+            let mut introduction = self.introduction(node);
+            introduction.credentials =
+                serde_yaml::from_value(state["credentials"].clone()).unwrap();
+            let hello = Hello { introduction: Some(introduction), ..hello.clone() };
+            greet(TcpStream::connect(member.peer).await?, &hello).await.map(|_| hello)
+        };
+        let hello = eventually("a handshake", connect).await;
         let link = Link::dial(hello, member.peer, Timing::default());
         eventually("a connection", async || if link.is_connected() { Ok(()) } else { Err(()) })
             .await;
         link.call(ask, Instant::now() + PATIENCE).await
+    }
+
+    /// The introduction of a running process that has the keyspaces of `node`.
+    pub(crate) fn introduction(&self, node: usize) -> Introduction {
+        let mut introduction = Introduction::default();
+        introduction.boot = 1;
+        introduction.keyspaces = Keyspaces::of(&self.configs[&node]).digest();
+        introduction
     }
 
     /// Asks `member` to let `node` join, as the start of `node` does. Returns the map with it.
@@ -273,7 +294,7 @@ members: [{}]
         });
         let hello = Hello {
             joins: Some(serde_yaml::to_string(joining).unwrap()),
-            keyspaces: Topology::of(&self.configs[&node]).keyspaces_digest(),
+            introduction: Some(self.introduction(node)),
             replaces: self.configs[&node].replaces.clone(),
             ..Hello::new(&self.configs[&node].cluster, &joining.node, &asked.node)
         };

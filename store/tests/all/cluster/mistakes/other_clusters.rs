@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 
+use futures_util::StreamExt;
 use store::client::resp::Reply;
-use store::peer::frame::{Hello, welcome};
-use store::peer::message::Ask;
-use tokio::net::TcpListener;
+use store::peer::frame::{Hello, greet, welcome};
+use tokio::net::{TcpListener, TcpStream};
 
 use super::{
     Fleet, assert_healthy, cluster_with, eventually, fill, identity, refused_start, succeed,
@@ -185,30 +185,20 @@ async fn a_node_that_is_left_over_from_a_larger_cluster_does_not_disturb_a_new_o
     tokio::join!(case(4), case(3));
 }
 
-/// Such a node accepts every dialler of version 1, and would later show its directory as one that it knows.
 #[tokio::test]
-async fn an_earlier_release_is_dialled_with_its_protocol_only_after_it_has_dialled_itself() {
-    let mut fleet = Fleet::start(2, "limits: { deadline-ms: 100 }").await;
-    agreed_id(&fleet, &[1, 2]).await;
-    fleet.stop(2).await;
-    let listener = TcpListener::bind(fleet.config(2).members[1].peer).await.unwrap();
-    let next_protocol = async |born| {
-        let mut protocol = None;
-        let refuse = |hello: &Hello| {
-            protocol = Some(hello.protocol);
-            Some("unsupported protocol version 2; expected 1".to_owned())
-        };
-        let (stream, _) = listener.accept().await.unwrap();
-        let _ = welcome(stream, born, refuse, async |_: &Hello| Err(String::new())).await;
-        protocol
-    };
-    // This dial is from a directory whose first start has the number 0.
-    let _ = fleet.ask_as_peer(2, 1, Ask::Time(())).await;
-    for _ in 0..3 {
-        assert_ne!(next_protocol(7).await, Some(1));
-    }
-    let is_earlier = async || next_protocol(0).await.filter(|it| *it == 1).ok_or(());
-    eventually("version 1", is_earlier).await;
+async fn a_node_without_credentials_is_refused_as_dialler_and_as_listener() {
+    let mut fleet = Fleet::prepare(2, "").await;
+    let [first, second] = [1, 2].map(|node| fleet.config(node).members[node - 1].peer);
+    fleet.begin(1).await;
+
+    let hello = Hello::new(&fleet.config(1).cluster, "n2", "n1");
+    let refusal = greet(TcpStream::connect(first).await.unwrap(), &hello).await.unwrap_err();
+    assert!(refusal.to_string().contains("does not identify a data directory"), "{refusal}");
+
+    let (stream, _) = TcpListener::bind(second).await.unwrap().accept().await.unwrap();
+    let accepted = welcome(stream, 7, |_| None, async |_: &Hello| Err(String::new())).await;
+    let (mut frames, _) = accepted.unwrap().unwrap();
+    assert!(frames.next().await.is_none(), "n1 must close the connection without a request");
 }
 
 #[tokio::test]

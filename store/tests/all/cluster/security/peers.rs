@@ -73,7 +73,9 @@ async fn only_a_node_with_its_own_certificate_connects_queries_or_joins() {
             assert_has(&greet(&fleet, Some(certificate), &hello).await, "is not that of `n2`");
         }
     }
-    let hello = Hello::new("test", "n3", "n1");
+    let mut introduction = fleet.introduction(1);
+    introduction.credentials = serde_yaml::from_str("lists_you: true").unwrap();
+    let hello = Hello { introduction: Some(introduction), ..Hello::new("test", "n3", "n1") };
     assert_has(&greet(&fleet, Some("a-n3"), &hello).await, "is no other member");
     let hello = Hello { joins: Some(entry), ..hello };
     assert_has(&greet(&fleet, Some("a-n3"), &hello).await, "cannot join as `n2`");
