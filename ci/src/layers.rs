@@ -14,6 +14,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "client",
             "replication",
             "backup",
+            "migration",
             "node",
         ],
     ),

@@ -126,13 +126,9 @@ pub struct Limits {
     /// in it are also kept in the log.
     pub memtable_bytes: usize,
     /// Interval in milliseconds at which a node gossips heartbeats to two others.
-    ///
-    /// Left out if it is the default, because older releases do not know it.
     #[serde(skip_serializing_if = "is_usual_gossip")]
     pub gossip_every_ms: u64,
     /// The memory for the requests and replies of all clients together, in bytes.
-    ///
-    /// Left out if it is the default, because older releases do not know it.
     #[serde(skip_serializing_if = "is_default_client_bytes")]
     pub client_bytes: usize,
 }

@@ -70,6 +70,7 @@
 //! | [`replication`] | versions, quorums, requests, hints, anti-entropy |
 //! | [`client`] | RESP, commands, the server for clients |
 //! | [`backup`] | backup, restore, import and salvage |
+//! | [`migration`] | data directories of all formats, read as the current one |
 //! | [`node`] | one node: start, request handlers, shutdown |
 //!
 //! # Metrics
@@ -87,6 +88,7 @@ pub mod events;
 mod glob;
 mod incoming;
 pub mod metrics;
+pub mod migration;
 pub mod net;
 pub mod node;
 pub mod operation;

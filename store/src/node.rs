@@ -25,7 +25,6 @@ mod gate;
 mod incarnation;
 mod info;
 mod join;
-mod leftovers;
 pub mod machine;
 mod maps;
 mod mismatched;

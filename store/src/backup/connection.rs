@@ -54,7 +54,7 @@ impl Connection {
 
     /// Sends ordinary commands, which may run concurrently. Fails if any of them does.
     pub(super) fn pipeline(&mut self, requests: &[Vec<Bytes>]) -> Result<Vec<Reply>> {
-        // An earlier release replies with an error, and orders nothing anyway.
+        // Only an optimization, so its reply is ignored.
         let sent = self.write(&[vec!["CLIENT", "PIPELINE", "UNORDERED"]]);
         let sent = sent.and_then(|()| self.write(requests)).and_then(|()| self.read());
         sent.map_err(|error| self.fail(error))?;

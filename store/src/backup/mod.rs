@@ -17,6 +17,7 @@ mod loader;
 pub(crate) mod protocol;
 mod restore;
 mod salvage;
+pub(crate) mod set_aside;
 mod snapshot;
 pub(crate) mod version;
 

@@ -74,7 +74,7 @@ pub(crate) struct Description {
     /// A hash of the names and kinds of the keyspaces.
     #[prost(uint64, optional, tag = "10")]
     pub(crate) keyspaces_digest: Option<u64>,
-    /// The node's wall clock in milliseconds since 1970. Absent if its release would ignore expiry times.
+    /// The node's wall clock in milliseconds since 1970. Keys that expire are loaded only if it is present.
     #[prost(uint64, optional, tag = "11")]
     pub(crate) now_ms: Option<u64>,
 }

@@ -3,7 +3,7 @@
 //!
 //! ```yaml
 //! # DIR/identity.yaml, written by every start
-//! format: 2                       # 3 if the cluster was changed while it worked
+//! format: 8
 //! cluster: demo
 //! origin: { id: 6f1c0a93d27be458, founders: 3 }
 //! node: n1
@@ -15,8 +15,7 @@
 //!   keyspaces: { default: { n: 1, r: 1, w: 1 }, carts: { n: 3, r: 2, w: 2 } }
 //! ```
 //!
-//! A directory of format 1 has no such file; the first start writes one. The file is text, so that
-//! an operator who renames the cluster can edit it.
+//! The file is text, so that an operator who renames the cluster can edit it.
 //!
 //! `topologies` lists those the directory was used with since the cluster was last
 //! [settled](State::Settled), the current one last. While there are several, acknowledged writes
@@ -39,8 +38,9 @@ mod origin;
 mod spare;
 
 pub use error::IdentityError;
-pub use file::{IdentityFile, NAME as FILE_NAME, ReadError, read};
-pub(crate) use spare::read_spare;
+pub(crate) use file::read_text;
+pub use file::{IdentityFile, NAME as FILE_NAME, ReadError};
+pub(crate) use spare::read_spare_text;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -55,34 +55,8 @@ use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, Roster};
 use crate::cluster::topology::{Loss, Topology};
 
-/// The latest format of data directories. Format 1 had no identity. A directory gets a higher format than
-/// 2 only when it needs one: earlier releases would ignore its map, sites, token seeds or keyspaces, and look for
-/// keys on other nodes.
+/// The format in which data directories are written.
 pub const FORMAT: u32 = 8;
-
-/// The format of directories without a map.
-const FORMAT_WITHOUT_MAP: u32 = 2;
-/// The format of a directory whose cluster has a [map](ClusterMap), and no named data centres or racks.
-const FORMAT_WITHOUT_SITES: u32 = 3;
-/// The format of a directory whose cluster has named data centres or racks, and no token seeds.
-const FORMAT_WITHOUT_SEEDS: u32 = 4;
-/// The format of a directory with token seeds, whose map has had no keyspaces or pending members.
-const FORMAT_WITHOUT_KEYSPACES: u32 = 5;
-/// The format of a directory whose map has had keyspaces or pending members.
-const FORMAT_WITH_KEYSPACES: u32 = 6;
-/// The format of a directory whose map has had host names.
-pub(crate) const FORMAT_WITH_HOST_NAMES: u32 = 7;
-/// The format of a directory whose map has had a conversion, which earlier releases would take for a purge.
-const FORMAT_WITH_CONVERSION: u32 = 8;
-
-/// The lowest format whose releases place keys as `topology` says.
-fn format_of(topology: &Topology) -> u32 {
-    match (topology.seeds.is_empty(), topology.sites.is_empty()) {
-        (true, true) => FORMAT_WITHOUT_MAP,
-        (true, false) => FORMAT_WITHOUT_SEEDS,
-        (false, _) => FORMAT_WITHOUT_KEYSPACES,
-    }
-}
 
 /// The identity of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,13 +66,12 @@ pub struct Identity {
     pub format: u32,
     /// The name of the cluster it belongs to.
     pub cluster: String,
-    /// Which cluster of that name; `None` if an earlier release wrote the directory.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub origin: Option<Origin>,
+    /// Which cluster of that name.
+    #[serde(default)]
+    pub origin: Origin,
     /// The node it belongs to.
     pub node: NodeId,
-    /// The number of the node's first start with this directory; 1 if that was before directories
-    /// had an identity.
+    /// The number of the node's first start with this directory; 1 if that is unknown.
     #[serde(default = "long_ago")]
     pub born: u64,
     /// The number of the node's last start. It rises with every start, and is the time in
@@ -132,7 +105,7 @@ pub struct Identity {
     /// [merged](Votes::merge) those of all other members.
     #[serde(default, skip_serializing_if = "is_false")]
     pub abstains: bool,
-    /// The keyspaces; `None` if an earlier release wrote the directory.
+    /// The keyspaces; `None` until a start has recorded them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keyspaces: Option<StoredKeyspaces>,
     /// How far it has got with removing records.
@@ -211,8 +184,8 @@ impl Identity {
             roster: Roster::default(),
             provisional: false,
             restored: false,
-            origin: None,
-            format: format_of(&topologies[0]),
+            origin: Origin::default(),
+            format: FORMAT,
             cluster,
             node,
             born,
@@ -273,9 +246,7 @@ impl Identity {
             // Members take it for a new directory, also if it is an old copy.
             (self.checkpoint, self.copied_at) = (None, None);
             self.restored = false;
-            if let Some(origin) = &mut self.origin {
-                origin.restored_from = None;
-            }
+            self.origin.restored_from = None;
             self.provisional = false;
         }
         self.boot = boot;
@@ -311,7 +282,6 @@ impl Identity {
     }
 
     fn record(&mut self, now: Topology) {
-        self.format = self.format.max(format_of(&now));
         self.state = self.state.min(State::Changed);
         self.topologies.push(now);
         self.changes += 1;
@@ -393,7 +363,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
-    use crate::cluster::ring::{Site, Sites};
+    use crate::cluster::ring::Sites;
     use crate::cluster::topology::Replication;
     use crate::config::Quorum;
     use crate::replication::version::test_records::node;
@@ -432,39 +402,6 @@ mod tests {
         identity.format = FORMAT + 1;
         let why = identity.check("demo", &node("n1")).unwrap_err().to_string();
         assert!(why.contains("format 9, and this release knows formats up to 8"), "{why}");
-    }
-
-    /// The files were written by nodes: of format 2 to 6 by earlier releases, of format 7 by this one.
-    #[test]
-    fn an_identity_of_each_format_is_read_and_written_unchanged() {
-        for (text, members) in [
-            (include_str!("../../testdata/identity/format-2.yaml"), 2),
-            (include_str!("../../testdata/identity/format-3.yaml"), 3),
-            (include_str!("../../testdata/identity/format-4.yaml"), 3),
-            (include_str!("../../testdata/identity/format-5.yaml"), 5),
-            (include_str!("../../testdata/identity/format-6.yaml"), 2),
-            (include_str!("../../testdata/identity/format-7.yaml"), 2),
-            (include_str!("../../testdata/identity/format-8.yaml"), 3),
-        ] {
-            let identity: Identity = serde_yaml::from_str(text).unwrap();
-            assert_eq!(identity.check(&identity.cluster, &identity.node), Ok(()));
-            assert_eq!(identity.topologies[0].members.len(), members);
-            let (_, fields) = text.split_once('\n').unwrap();
-            assert_eq!(serde_yaml::to_string(&identity).unwrap(), fields);
-        }
-    }
-
-    #[test]
-    fn named_data_centres_and_token_seeds_raise_the_format() {
-        let mut identity = identity(State::Settled);
-        assert_eq!(identity.format, FORMAT_WITHOUT_MAP);
-        let site = Site { datacentre: "east".to_owned(), rack: String::new() };
-        let sites = [(node("n1"), site)].into_iter().collect();
-        identity.adopt(Topology { sites, ..topology(["n1", "n2", "n3"]) });
-        assert_eq!(identity.format, FORMAT_WITHOUT_SEEDS);
-        let seeds = [(node("n4"), "n3".to_owned())].into();
-        identity.adopt(Topology { seeds, ..topology(["n1", "n2", "n4"]) });
-        assert_eq!(identity.format, FORMAT_WITHOUT_KEYSPACES);
     }
 
     #[test]

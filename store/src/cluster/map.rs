@@ -170,16 +170,6 @@ impl ClusterMap {
         self.members.iter().any(|member| member.node == node)
     }
 
-    /// Whether releases that know directory formats up to 5 would misread this map.
-    pub(crate) fn needs_format_6(&self) -> bool {
-        self.keyspaces.is_some() || !self.pending.is_empty()
-    }
-
-    /// Whether an address has a host name, which releases that know formats up to 6 cannot parse.
-    pub(crate) fn has_host_names(&self) -> bool {
-        self.members.iter().any(|it| it.client_host.is_some() || it.peer_host.is_some())
-    }
-
     /// The members with their current weights, without pending ones.
     fn weights(&self) -> Weights {
         let all = self.members.iter().map(|member| (name(member), member.weight));

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! blank ------------ meets a member that has an ID, or all members report none ------------> ID
-//!   `-- meets a member of an earlier release --> ancestor --- the same, once all are upgraded --^
+//!   `-- meets a member that has an ancestor, and no ID yet --> ancestor ------ the same ------^
 //! ```
 //!
 //! Only the first member by name draws an ID, and only after every member has reported that it has none.
@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::roster::Checkpoint;
 
-/// The ancestor of a directory from a release that remembered no other directories.
+/// The ancestor of a directory that has records, and knows neither its own number nor those of others.
 pub(crate) const UNKNOWN_ANCESTOR: u64 = 0;
 
 /// The cluster that a data directory belongs to. The default is that of an empty directory.
@@ -50,7 +50,7 @@ pub struct Origin {
     #[prost(string, tag = "4")]
     #[serde(rename = "former-id", skip_serializing_if = "String::is_empty")]
     pub(crate) former_id: String,
-    /// The random number of a directory that the cluster had under a release without IDs.
+    /// The random number of one of its directories, if the cluster had records when its origin was first stored.
     #[prost(fixed64, optional, tag = "5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ancestor: Option<u64>,

@@ -11,7 +11,7 @@ use crate::cluster::ring::NodeId;
 
 /// How many addresses, starts and directories of a member are remembered. They must fit into a handshake.
 const REMEMBERED: usize = 6;
-/// The bits that are set in the number of each directory that began empty under a release with cluster IDs.
+/// The bits that are set in the number of each directory that began with a blank origin.
 const BEGAN_EMPTY: u64 = 0xffff << 48;
 
 /// How far a data directory has got with removing records.

@@ -37,11 +37,6 @@ pub(super) async fn remember(engine: &dyn Engine, what: &[(&str, u64)]) -> Resul
     write(engine, Batch { entries: what.iter().map(entry).collect() }).await
 }
 
-/// Removes the metadata entry `name`; returns when this is durable.
-pub(super) async fn forget(engine: &dyn Engine, name: &str) -> Result<(), EngineError> {
-    write(engine, Batch { entries: vec![(layout::meta(name), None)] }).await
-}
-
 /// Applies a batch; returns when it is durable.
 pub(super) async fn write(engine: &dyn Engine, batch: Batch) -> Result<(), EngineError> {
     let (told, durable) = oneshot::channel();

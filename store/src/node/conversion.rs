@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-use super::{claim, leftovers};
+use super::claim;
+use crate::backup::set_aside::write_commands;
 use crate::backup::version::{restored, writer};
 use crate::cluster::identity::Identity;
 use crate::cluster::map::ClusterMap;
@@ -167,7 +168,7 @@ impl Conversion<'_> {
     /// Writes the values of all entries that need a copy to a file.
     fn copy_originals(&mut self, engine: &Lsm, boot: u64) -> Result<(), ReplicaError> {
         let what = "copies of values that the conversion may lose";
-        leftovers::write_commands(engine, &format!("{boot}-originals"), what, |visit| {
+        write_commands(engine, &format!("{boot}-originals"), what, |visit| {
             let mut from = layout::data_start();
             loop {
                 let page = engine.scan(&from, PAGE)?;

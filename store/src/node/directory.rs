@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bug::Bug;
-use crate::cluster::identity::{Identity, IdentityError, IdentityFile, State, read_spare};
+use crate::cluster::identity::{Identity, IdentityError, IdentityFile, State};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::cluster::roster::{Checkpoint, push_latest};
 use crate::cluster::topology::Topology;
 use crate::config::{Config, Limits, Sync};
+use crate::migration;
 use crate::replication::catch_up::{CatchUp, Gap};
 use crate::replication::layout;
 use crate::replication::merkle::Bucket;
@@ -62,8 +63,8 @@ pub(super) fn check_files(
 
 /// Refuses data files that were copied from another cluster, without their `identity.yaml`.
 fn check_origin_of_files(identity: &Identity, engine: &Lsm) -> Result<(), ReplicaError> {
-    let own = identity.origin.clone().unwrap_or_default();
-    let files = read_spare(engine)?.and_then(|it| it.origin).unwrap_or_default();
+    let own = identity.origin.clone();
+    let files = migration::read_spare_identity(engine)?.map(|it| it.origin).unwrap_or_default();
     if own.has_id() && files.has_id() && own.id != files.id {
         return Err(IdentityError::ForeignFiles { files: files.id, identity: own.id }.into());
     }
@@ -86,15 +87,11 @@ pub(super) async fn enter(
     let mut identity = if let Some(identity) = found {
         identity
     } else {
-        // Format 1 recorded only whether the data was complete for the topology of that time.
-        let was_whole = engine.get(&layout::meta(layout::WHOLE))?.is_some();
-        let state = if was_whole { State::Settled } else { State::New };
         let me = NodeId::new(&config.node).expect("the names were validated");
+        let first = Identity::first(&config.cluster, me, State::New, now.clone());
         let provisional = is_empty(&**engine)?;
-        let origin = provisional.then_some(origin);
-        Identity { origin, provisional, ..Identity::first(&config.cluster, me, state, now.clone()) }
+        migration::first_identity(Identity { origin, provisional, ..first }, &**engine)?
     };
-    identity.migrate_origin();
     if config.join && map.is_some() && identity.is_unproven() {
         // It ran with the members of its file before it joined. Those that are not in the map never were
         // members, and must not count as departed: their directories would be refused when they join.
@@ -116,8 +113,9 @@ pub(super) async fn enter(
     if gate::possible_members(config, &identity).is_empty() {
         // The only member needs no other to admit its directory, or to agree on an ID.
         identity.admit_without_witness();
-        if let Some(origin) = identity.origin.as_mut().filter(|it| !it.has_id()) {
-            *origin = origin.founded(epoch.wrapping_add(boot), 1, config.is_new_cluster);
+        if !identity.origin.has_id() {
+            identity.origin =
+                identity.origin.founded(epoch.wrapping_add(boot), 1, config.is_new_cluster);
         }
     }
     // The engine stores this too, for a directory whose identity file is lost.
@@ -134,9 +132,8 @@ pub(super) async fn enter(
     }
     let file = IdentityFile::create(engine.clone(), identity.clone())?;
     seal::maintain(engine, &config.data, boot);
-    if engine.get(&layout::meta(layout::WHOLE))?.is_some() {
-        // Replaced by the identity from now on, and soon outdated.
-        claim::forget(&**engine, layout::WHOLE).await?;
+    if let Some(removal) = migration::obsolete_entries(&**engine)? {
+        claim::write(&**engine, removal).await?;
     }
     Ok((file, identity))
 }

@@ -42,9 +42,7 @@ pub(super) async fn begin(
     let epoch = kept.unwrap_or_else(fresh);
     let last = load(engine, layout::BOOT)?.unwrap_or(0).max(last_boot);
     let boot = clock.micros().max(last + 1);
-    // An earlier release would continue with the stored epoch, so that one is replaced by an unused one.
-    let stored_epoch = if keeps_dots { epoch } else { random.next_u64() };
-    let life = [(layout::BOOT, boot), (layout::EPOCH, stored_epoch)];
+    let life = [(layout::BOOT, boot), (layout::EPOCH, epoch)];
     remember(engine, &life).await?;
     Ok(Incarnation { epoch, boot })
 }

@@ -13,15 +13,16 @@ use super::gate::Gate;
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::{Settings, own_entry};
-use super::{claim, directory, incarnation, leftovers, maps, mismatched, seal};
+use super::{claim, directory, incarnation, maps, mismatched, seal};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
-use crate::cluster::identity::{self, Identity, IdentityFile, State};
+use crate::cluster::identity::{Identity, IdentityFile, State};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::config::{Config, Sync};
 use crate::metrics::stats::Stats;
+use crate::migration;
 use crate::peer::frame::Hello;
 use crate::peer::gossip::View;
 use crate::peer::message::Introduction;
@@ -35,7 +36,7 @@ use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::vfs::Vfs;
 use crate::storage::lsm::{Completions, Lsm, Options};
 
-/// Reads the identity of the directory; `None` if that is new, or of format 1. Touches nothing unless
+/// Reads the identity of the directory; `None` if it has none. Touches nothing unless
 /// there are data files without `identity.yaml`.
 ///
 /// # Errors
@@ -45,10 +46,10 @@ pub(super) async fn identity(
     config: &Config,
     disk: Arc<dyn Vfs>,
 ) -> Result<Option<Identity>, ReplicaError> {
-    let mut found = identity::read(disk.clone(), &config.data)?;
+    let mut found = migration::read_identity(disk.clone(), &config.data)?;
     if found.is_none() && disk.open(&config.data.join("MANIFEST")).is_ok() {
         let engine = engine(config, disk).await?;
-        found = identity::read_spare(&*engine)?;
+        found = migration::read_spare_identity(&*engine)?;
         engine.close()?;
         if let Some(identity) = &mut found {
             identity.restored = true;
@@ -190,10 +191,15 @@ async fn open_replica(
         convert_from(layout::data_start(), engine, conversion, boot).await?;
         opened = open();
     }
-    if is_mismatch(&opened)
-        && mismatched::set_aside(engine, &now, settings.certainty, conversion.as_ref(), boot)
-            .await?
-    {
+    let are_keyspaces_confirmed = || match &settings.found {
+        _ if settings.certainty == Certainty::Confirmed => Ok(true),
+        Some(found) => {
+            migration::confirms_keyspaces(found, &settings.keyspaces.current, engine, &now)
+        }
+        None => Ok(false),
+    };
+    if is_mismatch(&opened) && are_keyspaces_confirmed()? {
+        mismatched::set_aside(engine, &now, conversion.as_ref(), boot).await?;
         // Hints could not be joined with the records that are now set aside.
         if let Some(conversion) = &mut conversion {
             convert_from(layout::hints_start(), engine, conversion, boot).await?;
@@ -206,7 +212,8 @@ async fn open_replica(
     }
     // Waits for writes that are completed on this thread.
     let engine = engine.clone();
-    let set_aside = move || leftovers::set_aside(&replica, &engine, boot).map(|()| replica);
+    let set_aside =
+        move || migration::set_aside_leftovers(&replica, &engine, boot).map(|()| replica);
     let set_aside = tokio::task::spawn_blocking(set_aside).await;
     set_aside.map_err(|_| EngineError::Closed("setting aside panicked".into()))?
 }

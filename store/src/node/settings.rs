@@ -88,7 +88,6 @@ impl Settings {
         transport: &Transport,
         mut identity: Identity,
     ) -> Result<Settings, StartError> {
-        identity.migrate_origin();
         identity.previous_boot = Some(identity.boot).filter(|boot| *boot > 0);
         let is_copy = seal::is_restored(&file.data, &identity);
         if is_copy {
@@ -116,7 +115,7 @@ impl Settings {
         refuse_rolling_membership_change(file, &identity, &running)?;
         let mut map = identity.map.clone();
         let in_use = match &identity.keyspaces {
-            // Only the file says what the records of an earlier release mean.
+            // Without stored keyspaces, only the file says what the records mean.
             None => Vec::new(),
             Some(stored) if map.as_ref().is_some_and(|it| it.keyspace_change().is_some()) => {
                 vec![stored.current.clone()]
@@ -199,12 +198,9 @@ fn is_corrected(identity: &Identity, chosen: &Keyspaces, running: &Running) -> b
 }
 
 fn certainty(identity: &Identity, chosen: &Keyspaces) -> Certainty {
-    let has_same_names =
-        |it: &Topology| it.keyspaces.keys().eq(chosen.iter().map(|(name, _)| name));
     match &identity.keyspaces {
         _ if identity.accept_loss => Certainty::Confirmed,
         Some(stored) if stored.current == *chosen => Certainty::Confirmed,
-        None if identity.topologies.last().is_some_and(has_same_names) => Certainty::Names,
         _ => Certainty::Unconfirmed,
     }
 }

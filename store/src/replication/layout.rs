@@ -45,9 +45,6 @@ pub const BOOT: &str = "boot";
 pub const BORN: &str = "born";
 /// Name of the entry with the [generation](crate::cluster::identity::Identity::generation).
 pub(crate) const GENERATION: &str = "generation";
-/// Name of the entry by which a directory of format 1 records that it is complete. Later formats
-/// use [`Identity`](crate::cluster::identity::Identity).
-pub const WHOLE: &str = "whole";
 /// Name of the entry with the floor, the highest counter of a forgotten tombstone.
 pub const FLOOR: &str = "floor";
 /// Name of the entry with the head of the summary.

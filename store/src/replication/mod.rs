@@ -10,6 +10,7 @@ pub mod coordinator;
 pub mod handoff;
 pub mod hint;
 pub mod inspection;
+pub(crate) mod keyspace_scan;
 pub mod layout;
 pub mod merkle;
 pub mod quorum;

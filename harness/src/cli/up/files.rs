@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools;
-use store::cluster::identity;
 use store::cluster::keyspaces::{self, Keyspaces};
 use store::config::Level;
 use store::{Config, Keyspace, Member};
@@ -138,7 +137,10 @@ fn render(arguments: &UpArguments, number: u16) -> Result<String> {
 fn default_keyspace(files: &[NodeFile]) -> Keyspace {
     let chosen = files.iter().rev().map(|NodeFile { config, .. }| {
         // The node reports an unreadable identity itself.
-        let identity = identity::read(store::Machine::default().disk, &config.data).ok().flatten();
+        let identity =
+            store::migration::read_identity(store::Machine::default().disk, &config.data)
+                .ok()
+                .flatten();
         let epoch = identity.as_ref().map(|it| it.map.as_ref().map_or(0, |map| map.epoch));
         let stored = identity.and_then(|it| it.keyspaces);
         let keyspaces = keyspaces::choose(&Keyspaces::of(config), stored.as_ref(), &[]).current;

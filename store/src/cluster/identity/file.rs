@@ -33,13 +33,9 @@ pub struct IdentityFile {
     identity: Mutex<Identity>,
 }
 
-/// Reads the identity of the directory at `path`; `None` if it has none, or does not exist. Changes
-/// nothing.
-pub fn read(disk: Arc<dyn Vfs>, path: &Path) -> Result<Option<Identity>, ReadError> {
-    let directory = Directory::open_unlocked(disk, path);
-    let Some(bytes) = directory.read(&path.join(NAME), BYTES_MAX)? else { return Ok(None) };
-    let identity = crate::yaml::parse(&bytes);
-    Ok(identity.map(Some).map_err(|error| IdentityError::Unreadable(error.to_string()))?)
+/// Reads the identity file of the directory at `path`; `None` if it has none, or does not exist.
+pub(crate) fn read_text(disk: Arc<dyn Vfs>, path: &Path) -> Result<Option<Vec<u8>>, EngineError> {
+    Directory::open_unlocked(disk, path).read(&path.join(NAME), BYTES_MAX)
 }
 
 /// Why the identity of a directory cannot be read.

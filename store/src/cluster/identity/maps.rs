@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{
-    FORMAT_WITH_CONVERSION, FORMAT_WITH_HOST_NAMES, FORMAT_WITH_KEYSPACES, FORMAT_WITHOUT_SITES,
-    Identity,
-};
+use super::Identity;
 use crate::cluster::agreement::Votes;
 use crate::cluster::keyspaces::Keyspaces;
 use crate::cluster::map::ClusterMap;
@@ -43,7 +40,6 @@ impl Identity {
 
     /// Records the map that is used from now on.
     pub fn use_map(&mut self, map: ClusterMap) {
-        self.format = self.format.max(format_for(&map));
         if let (Some(agreed), Some(stored)) = (self.keyspaces_with(&map), &mut self.keyspaces)
             && stored.current != agreed
         {
@@ -53,18 +49,5 @@ impl Identity {
             self.copied_at = None;
         }
         (self.map, self.votes, self.provisional) = (Some(map), Votes::default(), false);
-    }
-}
-
-/// The lowest format whose releases understand `map`.
-pub(crate) fn format_for(map: &ClusterMap) -> u32 {
-    if map.keyspace_change().is_some_and(|it| it.converts) {
-        FORMAT_WITH_CONVERSION
-    } else if map.has_host_names() {
-        FORMAT_WITH_HOST_NAMES
-    } else if map.needs_format_6() {
-        FORMAT_WITH_KEYSPACES
-    } else {
-        FORMAT_WITHOUT_SITES
     }
 }

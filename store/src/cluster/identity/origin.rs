@@ -1,29 +1,17 @@
-//! How an identity gets its [`Origin`], and what it can tell of the origins of others.
+//! How an identity records the admission of a copy, and what it can tell of the origins of others.
 
 use super::{Identity, State};
-use crate::cluster::origin::{Credentials, Origin, RestoredCopy, UNKNOWN_ANCESTOR};
+use crate::cluster::origin::{Credentials, RestoredCopy};
 use crate::cluster::ring::NodeId;
 
 impl Identity {
-    /// Gives a directory of an earlier release its origin.
-    pub(crate) fn migrate_origin(&mut self) {
-        // The lowest, so that empty nodes inherit the same one from whichever member they meet.
-        let remembered = self.roster.members.values().flat_map(|it| &it.checkpoints);
-        let directories = self.checkpoint.iter().chain(remembered).map(|it| it.directory);
-        let lowest = directories.filter(|it| *it != UNKNOWN_ANCESTOR).min();
-        let directory = lowest.unwrap_or(UNKNOWN_ANCESTOR);
-        let ancestor = (!self.is_unproven()).then_some(directory);
-        self.origin.get_or_insert(Origin { ancestor, ..Origin::default() });
-    }
-
     /// Admits a restored directory whose age no member could check. Empty nodes inherit that doubt.
     pub(crate) fn admit_without_witness(&mut self) {
         if std::mem::take(&mut self.restored)
-            && let Some(origin) = &mut self.origin
             && let Some(checkpoint) = self.copied_at.or(self.checkpoint)
         {
             let node = self.node.to_string();
-            origin.restored_from = Some(RestoredCopy { node, boot: self.boot, checkpoint });
+            self.origin.restored_from = Some(RestoredCopy { node, boot: self.boot, checkpoint });
         }
     }
 

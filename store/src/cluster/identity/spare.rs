@@ -5,18 +5,17 @@
 
 use bytes::Bytes;
 
-use super::{Identity, IdentityError, ReadError};
+use super::Identity;
 use crate::cluster::agreement::Votes;
 use crate::cluster::roster::Roster;
-use crate::storage::engine::{Batch, Engine};
+use crate::storage::engine::{Batch, Engine, EngineError};
 
 /// The storage key, among those of the node's metadata.
 const KEY: &[u8] = b"midentity";
 
-/// Reads the spare copy; `None` if the directory is new, or an earlier release wrote it.
-pub(crate) fn read_spare(engine: &dyn Engine) -> Result<Option<Identity>, ReadError> {
-    let parsed = engine.get(KEY)?.map(|text| crate::yaml::parse(&text)).transpose();
-    Ok(parsed.map_err(|error| IdentityError::Unreadable(error.to_string()))?)
+/// Reads the spare copy, if there is one.
+pub(crate) fn read_spare_text(engine: &dyn Engine) -> Result<Option<Bytes>, EngineError> {
+    engine.get(KEY)
 }
 
 /// Queues a spare copy of `identity`, unless the engine has it.

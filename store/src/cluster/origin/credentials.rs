@@ -83,7 +83,7 @@ pub(crate) enum Relation {
 impl Credentials {
     /// Describes the directory of `identity` to the node `to`, at a wall-clock time in microseconds.
     pub(crate) fn of(identity: &Identity, to: &NodeId, now_micros: u64) -> Credentials {
-        let origin = identity.origin.clone().unwrap_or_default();
+        let origin = identity.origin.clone();
         let history = identity.roster.members.get(to);
         let has_records = identity.restored || !identity.roster.used.is_empty();
         let members = identity.topologies.first().map_or(0, |it| it.members.len() as u32);
@@ -152,13 +152,13 @@ impl Credentials {
     }
 
     /// Two empty directories can meet, and then join different clusters. So once a directory has a
-    /// known ancestor, only those of earlier releases count. A cluster that was downgraded has none.
+    /// known ancestor, only those that did not begin empty count, unless the ancestor itself did.
     fn shares_directory_with(&self, other: &Credentials) -> bool {
         let has_ancestor = self.origin.ancestor.is_some_and(|it| it != UNKNOWN_ANCESTOR);
-        let was_downgraded =
+        let has_empty_ancestor =
             [self, other].iter().any(|it| it.origin.ancestor.is_some_and(began_empty));
         let mut shared = self.directories.iter().filter(|it| other.directories.contains(it));
-        shared.any(|&it| !has_ancestor || was_downgraded || !began_empty(it))
+        shared.any(|&it| !has_ancestor || has_empty_ancestor || !began_empty(it))
     }
 
     /// Whether this directory can have replaced the one that its node had in the cluster of `other`.
@@ -179,7 +179,7 @@ fn known_directories(identity: &Identity, to: &NodeId) -> Vec<u64> {
     let of_receiver = members.get(to).into_iter().flat_map(|it| &it.checkpoints);
     let oldest = members.values().filter_map(|it| it.checkpoints.first());
     let checkpoints = identity.checkpoint.iter().chain(of_receiver).chain(oldest);
-    let ancestor = identity.origin.as_ref().and_then(|it| it.ancestor);
+    let ancestor = identity.origin.ancestor;
     let mut directories = Vec::new();
     for directory in ancestor.into_iter().chain(checkpoints.map(|it| it.directory)) {
         if directory != UNKNOWN_ANCESTOR

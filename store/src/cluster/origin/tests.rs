@@ -11,6 +11,7 @@ use super::{Credentials, Origin};
 use crate::cluster::identity::{Identity, State};
 use crate::cluster::roster::Checkpoint;
 use crate::cluster::topology::Topology;
+use crate::migration::infer_origin;
 use crate::replication::version::test_records::node;
 
 /// An empty directory of the node with this `index` among `members`, created at the time `born`.
@@ -22,13 +23,8 @@ fn empty(index: usize, members: usize, born: u64) -> Identity {
         born,
         boot: born,
         checkpoint: Some(Checkpoint::of_empty_directory(born)),
-        origin: Some(Origin::default()),
         ..Identity::first("demo", name(index), State::New, topology)
     }
-}
-
-fn origin(identity: &Identity) -> Origin {
-    identity.origin.clone().unwrap()
 }
 
 fn remember(identity: &mut Identity, other: &Identity) {
@@ -50,8 +46,11 @@ fn cluster(members: usize, born: u64, has_id: bool) -> Vec<Identity> {
         }
         member.state = State::Settled;
         member.roster.used.insert("default".to_owned());
-        member.origin = has_id.then(|| Origin::default().founded(born, members, false));
-        member.migrate_origin();
+        member.origin = if has_id {
+            Origin::default().founded(born, members, false)
+        } else {
+            infer_origin(member)
+        };
     }
     all
 }
@@ -64,7 +63,7 @@ fn relation_at(now_micros: u64, own: &Identity, other: &Identity) -> Relation {
 #[test]
 fn a_cluster_with_records_rejoins_only_if_it_is_small_young_and_newer_than_the_lost_disks() {
     let mut fourth = cluster(4, 100, true).remove(3);
-    fourth.origin = Some(Origin::default().founded(100, 1, false));
+    fourth.origin = Origin::default().founded(100, 1, false);
     let first = |members, born| cluster(members, born, true).remove(0);
     assert_eq!(relation_at(0, &first(2, 200), &fourth), Relation::Follows);
     assert_eq!(relation_at(0, &first(3, 200), &fourth), Relation::Foreign);
@@ -75,7 +74,7 @@ fn a_cluster_with_records_rejoins_only_if_it_is_small_young_and_newer_than_the_l
     let mut without_records = first(3, 200);
     without_records.roster.used.clear();
     assert_eq!(relation_at(too_late, &without_records, &fourth), Relation::Follows);
-    without_records.origin = Some(Origin::default().founded(200, 3, true));
+    without_records.origin = Origin::default().founded(200, 3, true);
     assert_eq!(relation_at(0, &without_records, &fourth), Relation::Foreign);
 }
 
@@ -116,7 +115,7 @@ fn dial(disks: &mut [Disk], from: usize, to: usize, seed: u64) -> bool {
         assert_eq!(relation == Relation::Foreign, ours != theirs, "seed {seed}: {relation:?}");
     }
     if relation == Relation::Follows {
-        own.identity.origin = Some(origin(&own.identity).adopting(&origin(&other.identity)));
+        own.identity.origin = own.identity.origin.adopting(&other.identity.origin);
     } else if relation == Relation::Same {
         remember(&mut own.identity, &other.identity);
         remember(&mut other.identity, &own.identity);
@@ -131,8 +130,8 @@ fn heal(disks: &mut [Disk], random: u64, seed: u64) -> bool {
     let count = disks.len();
     let refusals =
         (0..count * count).filter(|it| !dial(disks, it / count, it % count, seed)).count();
-    if refusals == 0 && !origin(&disks[0].identity).has_id() {
-        disks[0].identity.origin = Some(origin(&disks[0].identity).founded(random, count, false));
+    if refusals == 0 && !disks[0].identity.origin.has_id() {
+        disks[0].identity.origin = disks[0].identity.origin.founded(random, count, false);
     }
     refusals == 0
 }
@@ -192,7 +191,7 @@ fn mixed_up_disks_never_merge_two_clusters_and_never_lock_out_the_data() {
             heal(&mut disks, 3000 + round, seed);
         }
         assert!(heal(&mut disks, 4000, seed), "seed {seed}");
-        let is_whole = |it: &Disk| origin(&it.identity).has_id() && it.records_of == Some(own);
+        let is_whole = |it: &Disk| it.identity.origin.has_id() && it.records_of == Some(own);
         assert!(disks.iter().all(is_whole), "seed {seed}");
     }
 }

@@ -17,7 +17,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Maps {
     pub(in crate::node) fn origin(&self) -> Origin {
-        self.identity.read(|it| it.origin.clone().unwrap_or_default())
+        self.identity.read(|it| it.origin.clone())
     }
 
     /// Runs until it is dropped. `random` becomes the ID if this node founds the cluster.
@@ -67,11 +67,9 @@ impl Maps {
     /// Changes nothing if the origin, or the `epoch` of the map, has changed meanwhile.
     async fn store_origin(&self, adoption: Adoption, epoch: Option<u64>) -> Result<(), String> {
         self.update_identity(move |identity| {
-            if identity.origin == Some(adoption.from)
-                && epoch.is_none_or(|it| it == identity.epoch())
-            {
+            if identity.origin == adoption.from && epoch.is_none_or(|it| it == identity.epoch()) {
                 tracing::info!("the data directory has {}", adoption.to.describe());
-                identity.origin = Some(adoption.to);
+                identity.origin = adoption.to;
             }
         })
         .await

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! A tree that does not match its records would hide a difference for ever. So in any doubt the summary
-//! is ignored, and all records are read: after a start of an earlier release, a change of keyspaces, or a
+//! is ignored, and all records are read: after a start that did not maintain it, a change of keyspaces, or a
 //! crash during a load. A small directory has no summary.
 
 mod format;

@@ -9,8 +9,6 @@
 //! epoch     the nonce's sequence
 //! counter   rises with each revision of the expiry time
 //! ```
-//!
-//! Releases without this rule see ordinary actors, and keep the versions as siblings.
 
 use bytes::Bytes;
 

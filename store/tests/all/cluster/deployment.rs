@@ -75,7 +75,7 @@ async fn a_node_joins_under_a_host_name_and_listens_elsewhere() {
     fleet.until_complete(&[1]).await;
     assert_eq!(text(ask(real.client, &["GET", "k"]).await), "v");
     let identity = String::from_utf8(fleet.files(1, "yaml").concat()).unwrap();
-    for part in ["format: 7", &client, &peer] {
+    for part in [&client, &peer] {
         assert!(identity.contains(part), "{identity}");
     }
 

@@ -124,7 +124,7 @@ async fn a_node_joins_a_cluster_on_directories_of_format_1() {
     fleet.begin(4).await;
     fleet.until_complete(&[1, 2, 3, 4]).await;
     all_are_held(&fleet, 4, SAMPLE).await;
-    // Now the directories have format 3.
+    // Now the directories have a map.
     fleet.restart(&[1, 2, 3, 4], |_| {}).await;
     all_are_held(&fleet, 1, SAMPLE).await;
 }

@@ -160,12 +160,12 @@ pub(crate) async fn eventually<T, E: Debug>(
     }
 }
 
-/// Creates a data directory that is marked as complete, so that the node answers reads without the
+/// Creates a data directory of format 1 that is marked as complete, so that the node answers reads without the
 /// other one.
 fn has_caught_up(data: &Path) {
     let engine = Lsm::open(data, Options::default()).unwrap();
     let layout = layout::VERSION.to_be_bytes().to_vec();
-    let entries = [(layout::LAYOUT, layout), (layout::WHOLE, vec![1])];
+    let entries = [(layout::LAYOUT, layout), ("whole", vec![1])];
     let entries = entries.map(|(name, value)| (layout::meta(name), Some(value.into())));
     engine.write(Batch { entries: entries.into() }, Box::new(|result| result.unwrap()));
     engine.close().unwrap();

@@ -6,8 +6,7 @@
 //! ```
 //!
 //! The first chunk has all buckets with records, and each later one replaces some. A summary of another
-//! [`VERSION`] is ignored and replaced. Releases without summaries ignore these entries, and leave a head
-//! whose `boot` is outdated.
+//! [`VERSION`] is ignored and replaced. So is one whose head has an outdated `boot`.
 
 /// The version of these messages.
 pub(super) const VERSION: u32 = 1;

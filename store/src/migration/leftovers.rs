@@ -6,24 +6,18 @@
 //! deleted since, and handing the records to the current replicas would bring them back. Instead,
 //! the first start of a later release writes them as commands to a file in the data directory, from
 //! which an operator can restore them, and removes them.
-//!
-//! ```text
-//! redis-cli -p PORT --pipe < DIR/set-aside-1766268000000000.resp
-//! ```
 
-use bytes::{Bytes, BytesMut};
-
-use crate::client::resp::encode_request;
+use crate::backup::set_aside::write_commands;
 use crate::replication::replica::{Replica, ReplicaError};
-use crate::replication::version::Record;
 use crate::storage::lsm::Lsm;
-
-/// Commands are written to the file once they have this size.
-const BUFFER_BYTES: usize = 64 * 1024;
 
 /// Writes all misplaced records of `replica` to a file in the directory of `engine`, and removes them
 /// once that is durable. The file is named after `boot`.
-pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<(), ReplicaError> {
+pub(crate) fn set_aside_leftovers(
+    replica: &Replica,
+    engine: &Lsm,
+    boot: u64,
+) -> Result<(), ReplicaError> {
     let trees = replica.misplaced_trees();
     if trees.is_empty() {
         return Ok(());
@@ -40,53 +34,17 @@ pub(super) fn set_aside(replica: &Replica, engine: &Lsm, boot: u64) -> Result<()
     Ok(())
 }
 
-/// Receives a key and its record.
-pub(super) type Visit<'a> = &'a mut dyn FnMut(&Bytes, Record) -> Result<(), ReplicaError>;
-
-/// Publishes `set-aside-NAME.resp` with the commands that restore the values which `scan` visits.
-pub(super) fn write_commands(
-    engine: &Lsm,
-    name: &str,
-    what: &str,
-    scan: impl FnOnce(Visit<'_>) -> Result<(), ReplicaError>,
-) -> Result<(), ReplicaError> {
-    let name = format!("set-aside-{name}.resp");
-    let (mut records, mut buffer) = (0_u64, BytesMut::new());
-    engine.tree().with_directory(|directory| {
-        directory.publish_in_parts(&directory.path().join(&name), |file| {
-            scan(&mut |key, record| {
-                let values = record.values();
-                if !values.is_empty() {
-                    // A key that has a value by then keeps it.
-                    let command = match record.lifetime().expires_ms {
-                        Some(ms) => vec!["KV.RESTOREAT".into(), key.clone(), ms.to_string().into()],
-                        None => vec!["KV.RESTORE".into(), key.clone()],
-                    };
-                    let words = [command, values].concat();
-                    encode_request(&words, &mut buffer);
-                    records += 1;
-                }
-                if buffer.len() >= BUFFER_BYTES {
-                    file.append(&buffer.split())?;
-                }
-                Ok(())
-            })?;
-            file.append(&buffer).map_err(ReplicaError::from)
-        })
-    })?;
-    tracing::warn!(records, "{what} are set aside in {name}; `redis-cli --pipe` restores them");
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
     use std::path::Path;
     use std::sync::Arc;
 
+    use bytes::{Bytes, BytesMut};
     use tokio_util::codec::Decoder;
 
     use super::*;
+    use crate::backup::set_aside::BUFFER_BYTES;
     use crate::client::resp::{Limits, RequestDecoder};
     use crate::cluster::placement::Placement;
     use crate::replication::version::test_records::{lww, node};
@@ -152,11 +110,11 @@ mod tests {
             let disk = Arc::new(ModelDisk::from_files(before.clone()));
             let (replica, engine) = open(&disk, &placement);
             disk.cut_after(disk.operations() + steps);
-            let is_done = set_aside(&replica, &engine, 1).is_ok();
+            let is_done = set_aside_leftovers(&replica, &engine, 1).is_ok();
             for remains in Remains::all() {
                 let disk = Arc::new(disk.after_power_loss(remains));
                 let (replica, engine) = open(&disk, &placement);
-                set_aside(&replica, &engine, 2).unwrap();
+                set_aside_leftovers(&replica, &engine, 2).unwrap();
                 assert_eq!(restorable(&disk), keys, "after {steps} steps; {remains}");
                 assert_eq!(replica.misplaced(), 0);
             }
