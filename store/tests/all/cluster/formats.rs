@@ -1,8 +1,9 @@
-//! Data directories of earlier releases can be opened, with all their data.
+//! Data directories and backups of earlier releases can be opened, with all their data.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use store::backup::{ArchiveReader, Cluster, Restore, RestoreOptions};
 use store::client::resp::Reply;
 
 use super::fleet::{Fleet, eventually, version_and_values};
@@ -72,18 +73,47 @@ async fn every_key_of_the_old_directories_is_read() {
 #[tokio::test]
 #[ignore = "slow tier"]
 async fn directories_of_format_6_keep_consensus_keys_and_expiry_times() {
-    for fixture in ["format-6", "format-6-f65f71c", "format-6-bc3ef6f"] {
-        assert_keeps_added_keys(fixture).await;
+    for fixture in ["format-6", "format-6-f65f71c", "format-6-bc3ef6f", "format-6-4289224"] {
+        assert_holds_added_keys(&assert_opens_whole(fixture, 1).await).await;
     }
 }
 
-async fn assert_keeps_added_keys(fixture: &str) {
-    let fleet = assert_opens_whole(fixture, 1).await;
+#[tokio::test]
+async fn directories_of_4289224_keep_their_cluster_id_and_get_the_current_format() {
+    let fleet = assert_opens_whole("format-6-4289224", SAMPLE).await;
+    let identity = std::fs::read_to_string(fleet.config(1).data.join("identity.yaml")).unwrap();
+    for line in ["format: 8", "  id: b00b983f37edd667"] {
+        assert!(identity.lines().any(|it| it == line), "{identity}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn a_backup_of_4289224_restores_all_its_keys() {
+    const BACKUP: &[u8] = include_bytes!("../../../testdata/format-6-4289224/store.backup");
+    let with_consensus = "keyspaces: { cas: { policy: consensus, n: 3, r: 2, w: 2 },";
+    let fleet = Fleet::start(3, &KEYSPACES.replace("keyspaces: {", with_consensus)).await;
+    fleet.until_settled(&[1, 2, 3]).await;
+    let address = fleet.client(1);
+    let restore = move || {
+        let (cluster, options) = (Cluster::connect(address)?, RestoreOptions::default());
+        Restore::check(cluster, ArchiveReader::new(BACKUP)?, options)?
+            .run(ArchiveReader::new(BACKUP)?)
+    };
+    tokio::task::spawn_blocking(restore).await.unwrap().unwrap();
+    let is_in_backup = |value: &Held| !matches!(value, Held::Value(it) if it.starts_with("late"));
+    for (key, value) in keys().into_iter().filter(|(_, value)| is_in_backup(value)) {
+        assert_eq!(eventually(&key, async || held(&fleet, 2, &key).await).await, value, "{key}");
+    }
+    assert_holds_added_keys(&fleet).await;
+}
+
+async fn assert_holds_added_keys(fleet: &Fleet) {
     let keys: BTreeMap<String, (Held, i64)> =
         serde_yaml::from_str(include_str!("../../../testdata/format-6/added-keys.json")).unwrap();
     assert_eq!(keys.len(), 400);
     for (key, (value, expires_at)) in keys {
-        assert_eq!(eventually(&key, async || held(&fleet, 2, &key).await).await, value, "{key}");
+        assert_eq!(eventually(&key, async || held(fleet, 2, &key).await).await, value, "{key}");
         let expiry = async || match fleet.ask(2, &["EXPIRETIME", &key]).await {
             Reply::Integer(time) => Ok(time),
             error => Err(error),
