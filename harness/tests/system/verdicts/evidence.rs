@@ -97,7 +97,7 @@ fn files_of_the_first_start_are_durable_except_in_old_plans_and_on_request() {
     let here = workspace(&suite);
     here.schism("run suite.yaml --seed 1", 0);
     let plan = here.read("runs/outages/latest/plan.yaml");
-    here.write("old.yaml", &plan.replace("    settle: true\n", ""));
+    here.write("old.yaml", &plan.replace("    settle: true\n", "").replace("format: 2\n", ""));
     assert_has(&here.schism("replay old.yaml", 1).out, "node crash");
     assert_has(
         &here.schism("crash-points suite.yaml --depth 1 --no-call-stacks", 1).out,
