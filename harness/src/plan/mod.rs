@@ -139,9 +139,6 @@ impl Plan {
         }
         let clients = clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
-        if is_external || faults.iter().any(|it| it.act.has(Tag::InterceptsDisk)) {
-            suite.cluster.resolve_power_loss();
-        }
         Plan {
             format: Format(Plan::FORMAT),
             seed,

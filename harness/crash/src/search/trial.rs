@@ -138,7 +138,6 @@ impl<'a> Trial<'a> {
             limit_bytes: self.search.options.limit_bytes,
             initial_data: InitialData::Omitted,
             intercepts_file_calls: self.intercepts_file_calls(),
-            disk_model: self.search.options.model.version,
             ..RecorderOptions::new(self.search.scratch.new_recording())
         }
     }

@@ -17,7 +17,7 @@ use super::copy::{copy_entries, count_changed, mirror};
 use super::corruption::corrupt;
 use super::erase::files_below;
 use super::recording::{CrashPoint, Model, Recorder, RecorderOptions, Recording};
-use super::{Damage, DiskModel, Erased, LossReport, Lost, MountedDisk, Remains, erase, power_loss};
+use super::{Damage, Erased, LossReport, Lost, MountedDisk, Remains, erase, power_loss};
 use crate::disk::CorruptionMode;
 
 /// A node's data directory. Changes of data require that the node is stopped, and a copy that it is paused.
@@ -30,7 +30,6 @@ pub struct DataDirectory {
     path: PathBuf,
     copy: PathBuf,
     mounted: Option<MountedDisk>,
-    model: DiskModel,
 }
 
 /// The state that a power loss has left on a recorded disk.
@@ -53,15 +52,7 @@ impl DataDirectory {
         fs::create_dir_all(home.join(Self::NAME))?;
         let (home, created) = (home.canonicalize()?, SystemTime::now());
         let (path, copy) = (home.join(Self::NAME), home.join("data.copy"));
-        Ok(DataDirectory {
-            identity: identity(&home)?,
-            home,
-            created,
-            path,
-            copy,
-            mounted: None,
-            model: DiskModel::default(),
-        })
+        Ok(DataDirectory { identity: identity(&home)?, home, created, path, copy, mounted: None })
     }
 
     /// Returns its path, without symbolic links.
@@ -81,19 +72,10 @@ impl DataDirectory {
         options: RecorderOptions,
         position: Box<dyn Fn() -> u64 + Send + Sync>,
     ) -> Result<()> {
-        let mut recorder =
+        let recorder =
             Recorder::create(options, position).context("failed to create the recording")?;
-        recorder.observes_system_calls = true;
         let mounted = self.mount(&self.home.join("disk-faults"), Some(recorder));
         mounted.context("a recording needs /dev/fuse; see `schism doctor`")
-    }
-
-    /// Selects the version of the model. *Requires* that any file system is mounted, and was not used yet.
-    pub fn set_model(&mut self, model: DiskModel) {
-        self.model = model;
-        if let Some(disk) = &self.mounted {
-            disk.set_model(model);
-        }
     }
 
     /// Returns its FUSE file system, if it has one.
@@ -182,7 +164,7 @@ impl DataDirectory {
             // The ledger names files by their paths, and they are rewritten in place.
             files_below(&self.path)?.iter().try_for_each(|(path, _)| refuse_link(path))?;
             self.refuse_hard_links()?;
-            Ok((power_loss::discard_unsynced(&self.path, self.model, remains, rng)?, Vec::new()))
+            Ok((power_loss::discard_unsynced(&self.path, remains, rng)?, Vec::new()))
         })
     }
 

@@ -46,7 +46,6 @@ mod power_loss;
 pub mod recording;
 mod rewind;
 mod survival;
-mod version;
 
 pub use corruption::{CorruptionMode, Damage, Decay, damage};
 pub use directory::{DataDirectory, RestoredState};
@@ -60,7 +59,6 @@ pub use point::Point;
 pub use power::Outage;
 pub use power_loss::{LossReport, Lost, lose_power};
 pub use survival::Remains;
-pub use version::DiskModel;
 
 /// Whether this user may open the FUSE device, which a mounted disk needs.
 pub fn has_fuse() -> bool {

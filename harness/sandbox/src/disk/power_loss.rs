@@ -17,7 +17,6 @@ use std::path::{Path, PathBuf};
 use rand::{Rng, RngExt};
 use serde::{Deserialize, Serialize};
 
-use super::DiskModel;
 use super::book::{Directory, FileChange, FileId, Names, UnsyncedChanges, What};
 use super::ledger::Room;
 use super::rewind::rewind;
@@ -69,18 +68,17 @@ impl LossReport {
 }
 
 /// Discards what a killed node had not synced. What survives of it is drawn from `rng` according to
-/// `remains` and [`DiskModel::V1`]. *Returns* what was discarded: zeros if the directory is empty or does not exist.
+/// `remains`. *Returns* what was discarded: zeros if the directory is empty or does not exist.
 ///
 /// *Errors*: `WouldBlock` while the node runs; `NotFound` if there are files, but not those of a
 /// [`FaultyDisk`](super::FaultyDisk), so that it is unknown what was synced.
 pub fn lose_power(data: &Path, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
-    discard_unsynced(data, DiskModel::V1, remains, rng).map(|report| report.total)
+    discard_unsynced(data, remains, rng).map(|report| report.total)
 }
 
-/// Carries out [`lose_power`] under any `model`, and also returns which files changed.
+/// Carries out [`lose_power`], and also returns which files changed.
 pub(super) fn discard_unsynced(
     data: &Path,
-    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
 ) -> io::Result<LossReport> {
@@ -100,15 +98,7 @@ pub(super) fn discard_unsynced(
         }
         directories.push((path, seen, left));
     }
-    restore_files(
-        &book,
-        &places(&room, &directories)?,
-        &directories,
-        model,
-        remains,
-        rng,
-        &mut lost,
-    )?;
+    restore_files(&book, &places(&room, &directories)?, &directories, remains, rng, &mut lost)?;
     take_names(&room, &directories)?;
     give_names(&directories, &places(&room, &directories)?)?;
     // Everything that is left is durable now.
@@ -165,7 +155,6 @@ fn restore_files(
     book: &UnsyncedChanges,
     places: &BTreeMap<FileId, PathBuf>,
     directories: &[Settled],
-    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
     lost: &mut LossReport,
@@ -178,7 +167,7 @@ fn restore_files(
         let Some(place) = places.get(file) else { continue };
         let remains = if named.contains(file) { remains } else { Remains::Nothing };
         let ends: Vec<u64> = changes.iter().map(|it| it.number).chain([u64::MAX]).collect();
-        let bytes = restore_file(changes, place, remains.choose(&ends, rng), model, remains, rng)?;
+        let bytes = restore_file(changes, place, remains.choose(&ends, rng), remains, rng)?;
         lost.note_content(&place.file_name().unwrap_or_default().to_string_lossy(), bytes);
     }
     Ok(())
@@ -190,13 +179,12 @@ pub(super) fn restore_file(
     changes: &[FileChange],
     place: &Path,
     journal_end: u64,
-    model: DiskModel,
     remains: Remains,
     rng: &mut impl Rng,
 ) -> io::Result<Option<u64>> {
     let file = File::options().read(true).write(true).open(place)?;
     let length = file.metadata()?.len();
-    let survival = Unsynced { changes, length, journal_end, model }.draw(remains, rng);
+    let survival = Unsynced { changes, length, journal_end }.draw(remains, rng);
     rewind(&file, changes, &survival)?;
     Ok(changes.iter().zip(&survival.kept).filter_map(taken).reduce(|sum, bytes| sum + bytes))
 }

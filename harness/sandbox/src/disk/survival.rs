@@ -6,7 +6,6 @@
 //! - A length can reach the disk before the appended data. A new block is then lost as a whole, except with
 //!   [`Remains::Some`].
 //! - A truncation that is undone may have zeroed the rest of its last block.
-//! - [`DiskModel::V1`] has neither of these two, but has holes with [`Remains::Some`].
 //! - Writes whose fsync failed never survive.
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §3.
@@ -16,7 +15,6 @@ use std::ops::Range;
 
 use rand::{Rng, RngExt};
 
-use super::DiskModel;
 use super::book::{Fate, FileChange, What};
 
 /// Disks write a sector completely or not at all.
@@ -35,8 +33,8 @@ pub enum Remains {
     /// Everything survives, because the system had written it already. Changes lost by a failed
     /// fsync are still lost.
     All,
-    /// A random part survives. Writes may be torn, as on ext4 with its default options. Appended data has no
-    /// holes on the disk of the bundled store.
+    /// A random part survives. Writes may be torn, as on ext4 with its default options. A new block survives whole
+    /// or not at all.
     Ordered,
 }
 
@@ -84,18 +82,16 @@ pub(super) struct Unsynced<'a> {
     pub(super) length: u64,
     /// The journal has reached the disk for changes with lower numbers.
     pub(super) journal_end: u64,
-    pub(super) model: DiskModel,
 }
 
 impl Unsynced<'_> {
     pub(super) fn draw(self, remains: Remains, rng: &mut impl Rng) -> Survival {
         let (covered, length) = remains.choose(&self.lengths(), rng);
-        let is_v1 = self.model == DiskModel::V1;
         let freed_from = self.freed_from();
         let candidates = freed_from.partition_point(|it| *it > 0);
         let written_back = remains.choose(&(0..=candidates).collect::<Vec<_>>(), rng);
         let odds = remains.choose(&[0.25, 0.5, 0.75, 0.95, 1.0], rng);
-        let has_holes = remains == Remains::Some || !is_v1 && rng.random();
+        let has_holes = remains == Remains::Some || rng.random();
         let mut kept = vec![Kept::Nothing; self.changes.len()];
         // Newest first: a sector that has a write also has all earlier ones.
         let mut on_disk = HashSet::new();
@@ -106,7 +102,6 @@ impl Unsynced<'_> {
                     kept[index] = Kept::Length;
                     continue;
                 }
-                What::Length(_) if is_v1 => continue,
                 What::Length(new) => new..change.undo.length.min(new.next_multiple_of(PAGE_BYTES)),
                 What::Write { offset, bytes } => {
                     offset..(offset + bytes).min(self.length_after(index))
@@ -114,7 +109,7 @@ impl Unsynced<'_> {
             };
             let range = range.start..range.end.min(limit);
             let is_ordered = !has_holes && index < covered;
-            let has_new_blocks = !is_v1 && remains != Remains::Some;
+            let has_new_blocks = remains != Remains::Some;
             let new_from = change.undo.length.next_multiple_of(PAGE_BYTES);
             let ranges = filter_sectors(range.clone(), |part| {
                 if change.fate != Fate::Pending || part.start >= freed_from[index] {
@@ -158,9 +153,7 @@ impl Unsynced<'_> {
                     lengths.clear();
                 }
                 What::Write { offset, bytes } if after.min(offset + bytes) > length => {
-                    let start =
-                        if self.model == DiskModel::V1 { length.max(offset) } else { length };
-                    let first_page = start / PAGE_BYTES + 1;
+                    let first_page = length / PAGE_BYTES + 1;
                     length = after.min(offset + bytes);
                     // Of the gap before a sparse write, only the first boundary is listed.
                     let within = (first_page + 1).max(offset / PAGE_BYTES + 1)..;
@@ -195,8 +188,7 @@ impl Unsynced<'_> {
                 && change.fate == Fate::Pending
                 && !self.is_journaled(change)
             {
-                let is_v1 = self.model == DiskModel::V1;
-                start = start.min(if is_v1 { 0 } else { new.next_multiple_of(PAGE_BYTES) });
+                start = start.min(new.next_multiple_of(PAGE_BYTES));
             }
             start
         };

@@ -9,7 +9,6 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use crash::{Commands, Fault, Options, SubjectSpec};
-use sandbox::disk::DiskModel;
 use sandbox::disk::recording::Model;
 
 pub(super) use self::recorded::{enter_sandbox, failure, worker};
@@ -85,9 +84,6 @@ pub(crate) struct CrashPointsArguments {
     /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
     #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
     model: String,
-    /// Version of the disk model; v1 leaves no zeros in appends [default: the suite's, else v2]
-    #[arg(long, value_name = "VERSION", value_parser = ["v1", "v2"])]
-    disk_model: Option<String>,
     /// Any sector of an append can be lost, even in a new block
     #[arg(long)]
     append_holes: bool,
@@ -129,10 +125,6 @@ pub(crate) struct CrashPointsArguments {
 }
 
 impl CrashPointsArguments {
-    fn disk_model(&self) -> Option<DiskModel> {
-        self.disk_model.as_ref().map(|it| if it == "v1" { DiskModel::V1 } else { DiskModel::V2 })
-    }
-
     fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
         let depth =
             self.depth.unwrap_or(if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH })
@@ -145,11 +137,7 @@ impl CrashPointsArguments {
                 (Some(By::Kill), _) | (None, Some(CrashKind::Kill)) => Fault::Kill,
                 _ => Fault::PowerLoss,
             },
-            model: Model {
-                posix: self.model == "posix",
-                append_holes: self.append_holes,
-                version: self.disk_model().unwrap_or_default(),
-            },
+            model: Model { posix: self.model == "posix", append_holes: self.append_holes },
             pattern: FilePattern::new(spec.operations.clone(), spec.files.clone()),
             depth,
             is_depth_required: self.depth.is_some() || self.recovery,
@@ -191,7 +179,6 @@ impl CrashPointsArguments {
         (suite.faults, suite.found_by) = (vec![FaultSpec::CrashPoint(spec.clone())], None);
         // A crash may come at any time, so the files of the first start need their fsync too.
         suite.cluster.settle.get_or_insert(false);
-        suite.cluster.disk_model = self.disk_model().or(suite.cluster.disk_model);
         suite.must_recover = suite.expects_recovery();
         validate(&suite).map_err(Failure::usage)?;
         Ok((suite, spec))
@@ -279,7 +266,6 @@ fn test_server(
     let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
-    options.model.version = suite.cluster.resolved_disk_model();
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
     let live_reason =
         if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };

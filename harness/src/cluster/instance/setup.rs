@@ -9,8 +9,8 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use nix::unistd::{AccessFlags, access};
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
-use sandbox::disk::recording::{Recorder, RecorderOptions};
-use sandbox::disk::{DataDirectory, DiskModel};
+use sandbox::disk::DataDirectory;
+use sandbox::disk::recording::RecorderOptions;
 use sandbox::image::Rootfs;
 use sandbox::network::silence::Silence;
 use sandbox::process::Start;
@@ -21,7 +21,6 @@ use crate::plan::targets::StopSignal;
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent faults need them")]
 pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) name: String,
     /// The node's directory.
@@ -36,10 +35,6 @@ pub(in crate::cluster) struct Setup {
     pub(in crate::cluster) has_disk_faults: bool,
     /// Whether the operations of its mounted disk are recorded.
     pub(in crate::cluster) records_disk: bool,
-    /// As in the plan.
-    pub(in crate::cluster) disk_model: Option<DiskModel>,
-    /// Whether a power loss silences it, if it has a network namespace of its own.
-    pub(in crate::cluster) is_silent_without_power: bool,
 }
 
 /// How orders for the clock and the disk reach a server.
@@ -76,8 +71,6 @@ impl Instance {
             has_clock_faults,
             has_disk_faults,
             records_disk,
-            disk_model,
-            is_silent_without_power,
         } = setup;
         if let Controls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
@@ -94,7 +87,7 @@ impl Instance {
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let orders = has_disk_faults.then(|| home.join("disk-faults"));
-        let silenced = network.as_ref().filter(|_| has_disk_faults && is_silent_without_power);
+        let silenced = network.as_ref().filter(|_| has_disk_faults);
         let silence = silenced.map(|it| Silence::prepare(it.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
             name,
@@ -116,17 +109,15 @@ impl Instance {
             shutdown: None,
             own_files: Vec::new(),
         };
-        let model = disk_model.unwrap_or(DiskModel::V1);
         match controls {
             Controls::Options => instance.pass_options(),
             Controls::Outside { program, port, stop_signal, .. } => {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                instance.control_from_outside(&program, port, records_disk.then_some(model))?;
+                instance.control_from_outside(&program, port, records_disk)?;
             }
         }
-        instance.data.set_model(model);
         for entry in std::fs::read_dir(&instance.home)? {
             instance.own_files.push(entry?.path());
         }
@@ -177,7 +168,7 @@ impl Instance {
         &mut self,
         program: &Path,
         port: u16,
-        recorded_model: Option<DiskModel>,
+        records_disk: bool,
     ) -> Result<()> {
         if let Some(clock) = &self.clock {
             let others = match &self.rootfs {
@@ -192,17 +183,8 @@ impl Instance {
             }
             self.vdso = Some(VdsoClock::new(port));
         }
-        if let Some(model) = recorded_model {
-            let orders = self.home.join("disk-faults");
-            let options = RecorderOptions::new(orders.join("recording"));
-            if model == DiskModel::V1 {
-                // These plans count operations and states as FUSE alone shows them.
-                let recorder = Recorder::create(options, Box::new(|| 0))?;
-                return self
-                    .data
-                    .mount(&orders, Some(recorder))
-                    .context("a recording needs /dev/fuse");
-            }
+        if records_disk {
+            let options = RecorderOptions::new(self.home.join("disk-faults/recording"));
             return self.data.record(options, Box::new(|| 0));
         }
         let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders, None));

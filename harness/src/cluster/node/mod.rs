@@ -300,8 +300,6 @@ mod tests {
         let start = Start { program: "/bin/sh".into(), arguments, ..Start::default() };
         let instance = Setup {
             records_disk: false,
-            disk_model: None,
-            is_silent_without_power: false,
             name: "n1".to_owned(),
             home: home.to_owned(),
             start,

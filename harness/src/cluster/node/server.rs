@@ -55,8 +55,6 @@ pub(in crate::cluster) fn instance_setup(
         files: launch.files,
         controls,
         has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),
-        disk_model: plan.suite.cluster.disk_model,
-        is_silent_without_power: plan.suite.cluster.silent_power_loss == Some(true),
         records_disk: acts().any(FaultAct::records_disk),
         has_disk_faults: acts().any(Act::orders_disk),
     })

@@ -70,9 +70,6 @@ impl Plan {
     /// fault, an empty scenario, which gets the same seed as that of [`Recording::to_suite`].
     pub(crate) fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
-        if tags.contains(&Tag::InterceptsDisk) {
-            plan.suite.cluster.resolve_power_loss();
-        }
         plan.faults[0].act.scenario_mut().expect("the only entry is a scenario").live_tags =
             Some(tags);
         plan

@@ -44,7 +44,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use results::known::KnownFailure;
-use sandbox::disk::DiskModel;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
@@ -208,18 +207,10 @@ pub struct ClusterSpec {
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
-    /// The version of the disk model. Default: the newest, but `v1` in a plan or
-    /// with `append-holes: false`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disk_model: Option<DiskModel>,
     /// Whether the files that an external target writes before the cluster is first ready become
     /// durable then. Default: `true`, but `false` in a plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<bool>,
-    /// Whether a node without power sends nothing. With `false` its connections are closed, as after a `kill`.
-    /// Default: `true`, but `false` in a plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub silent_power_loss: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint_bytes: Option<usize>,
@@ -255,21 +246,6 @@ pub struct ClusterSpec {
     /// has them.
     #[serde(default)]
     pub keyspaces: BTreeMap<String, Keyspace>,
-}
-
-impl ClusterSpec {
-    /// Returns the disk model of a new plan. Only `v1` has appends without any holes.
-    pub(crate) fn resolved_disk_model(&self) -> DiskModel {
-        self.disk_model
-            .or((self.append_holes == Some(false)).then_some(DiskModel::V1))
-            .unwrap_or_default()
-    }
-
-    /// States the defaults for power losses, because plans of earlier releases lack these keys and had others.
-    pub(crate) fn resolve_power_loss(&mut self) {
-        self.disk_model = Some(self.resolved_disk_model());
-        self.silent_power_loss.get_or_insert(true);
-    }
 }
 
 impl Serialize for ClusterSpec {

@@ -46,8 +46,7 @@ impl Work<'_, '_> {
     /// Only their own timeout ends that wait, so it must not count against `timeouts.recovery`.
     pub(super) async fn await_stranded_clients(&mut self) -> Result<()> {
         let run = self.run;
-        let may_strand = run.plan.suite.cluster.silent_power_loss == Some(true)
-            && run.plan.faults.iter().any(|it| it.act.has(Tag::InterceptsDisk));
+        let may_strand = run.plan.faults.iter().any(|it| it.act.has(Tag::InterceptsDisk));
         if !(may_strand && run.plan.suite.expects_recovery() && self.may_extend()) {
             return Ok(());
         }

@@ -4,8 +4,8 @@ use super::{up, workspace};
 use crate::require;
 use crate::workspace::Workspace;
 
-/// Returns a workspace with a suite of two nodes that run `start`. `keys` are further ones of its `cluster`.
-fn with_suite(start: &str, keys: &str) -> Workspace {
+/// Returns a workspace with a suite of two nodes that run `start`.
+fn with_suite(start: &str) -> Workspace {
     require::target(&["python3"]);
     require::fuse();
     let here = workspace();
@@ -14,8 +14,7 @@ fn with_suite(start: &str, keys: &str) -> Workspace {
     let target = format!(
         "{{ start: {start}, ready: {{ tcp: '{{{{ip}}}}:7000' }}, client: {{ command: ['true'] }} }}"
     );
-    let suite =
-        format!("suite: power\npcap: true\ncluster: {{ nodes: 2, target: {target}, {keys} }}");
+    let suite = format!("suite: power\npcap: true\ncluster: {{ nodes: 2, target: {target} }}");
     here.write("suite.yaml", &suite);
     here
 }
@@ -25,20 +24,13 @@ const SERVER: &str = "[python3, -S, server.py, '{{data}}']";
 #[test]
 #[ignore = "slow tier"]
 fn every_fault_that_cuts_the_power_silences_its_node() {
-    up(&with_suite(SERVER, ""), "suite.yaml", "python3 observe.py silent", 0);
-}
-
-#[test]
-#[ignore = "slow tier"]
-fn a_power_loss_closes_connections_on_request() {
-    let here = with_suite(SERVER, "silent-power-loss: false");
-    up(&here, "suite.yaml", "python3 observe.py closing", 0);
+    up(&with_suite(SERVER), "suite.yaml", "python3 observe.py silent", 0);
 }
 
 #[test]
 #[ignore = "slow tier"]
 fn the_bundled_store_is_silent_at_a_crash_point_only_with_a_power_loss() {
-    let here = with_suite(SERVER, "");
+    let here = with_suite(SERVER);
     here.write("small.yaml", &here.read("small.yaml").replace("sync: 1s", "sync: always"));
     up(&here, "small.yaml", "python3 observe.py bundled", 0);
 }

@@ -48,7 +48,6 @@ fn a_client_on_a_half_open_connection_does_not_use_up_the_recovery_timeout() {
     suite["must-recover"] = json!(true);
     let here = workspace(&suite);
     here.schism("run suite.yaml --seed 1", 0);
-    assert_has(&here.read("runs/outages/latest/plan.yaml"), "silent-power-loss: true");
 }
 
 #[test]

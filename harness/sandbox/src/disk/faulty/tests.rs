@@ -11,7 +11,7 @@ use vfs::{Data, ModelDisk, Names};
 
 use super::super::{Hits, Lost, Orders, Remains, lose_power};
 use super::*;
-use crate::disk::{DataDirectory, DiskModel, Point};
+use crate::disk::{DataDirectory, Point};
 
 const SLOTS: usize = 3;
 
@@ -440,11 +440,10 @@ fn a_write_is_torn_at_sectors() {
 }
 
 #[test]
-fn an_undone_truncation_leaves_zeros_except_under_v1() {
-    let leaves_zeros = |model, seed| {
+fn an_undone_truncation_can_leave_zeros() {
+    let leaves_zeros = |seed| {
         let home = tempfile::tempdir().unwrap();
-        let mut data = DataDirectory::create(home.path()).unwrap();
-        data.set_model(model);
+        let data = DataDirectory::create(home.path()).unwrap();
         let path = data.path().join("file");
         fs::write(&path, "older").unwrap();
         let disk = FaultyDisk::open(data.path(), &home.path().join("orders")).unwrap();
@@ -453,6 +452,5 @@ fn an_undone_truncation_leaves_zeros_except_under_v1() {
         data.lose_power(None, &mut ChaCha8Rng::seed_from_u64(seed)).unwrap();
         fs::read(path).unwrap() == b"old\0\0"
     };
-    let seed = (0..100).find(|it| leaves_zeros(DiskModel::V2, *it)).unwrap();
-    assert!(!leaves_zeros(DiskModel::V1, seed));
+    assert!((0..100).any(leaves_zeros));
 }

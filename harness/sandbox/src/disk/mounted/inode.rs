@@ -27,8 +27,6 @@ pub(super) struct Inode {
     pub(super) fdatasync_end: u64,
     /// End of the last page that was written. A write beyond it allocates blocks.
     pub(super) allocated_bytes: u64,
-    /// Whether it was written without `O_SYNC` or `O_DSYNC` since its last fsync.
-    pub(super) has_buffered_writes: bool,
 }
 
 impl Inode {
@@ -43,7 +41,6 @@ impl Inode {
             fsync_end: 0,
             fdatasync_end: 0,
             allocated_bytes: 0,
-            has_buffered_writes: false,
         }
     }
 

@@ -35,7 +35,7 @@ use rand::Rng;
 
 use super::power::Outage;
 use super::recording::Recorder;
-use super::{DiskModel, LossReport, Lost, Remains};
+use super::{LossReport, Lost, Remains};
 use crate::isolation::sync_calls::{self, BlockedCall};
 use crate::isolation::users::emulation;
 use crate::process::spawner::Spawner;
@@ -120,11 +120,6 @@ impl MountedDisk {
             sees_syncs,
             session: Some(session),
         })
-    }
-
-    /// Selects the version of the model. *Requires* that no program has used the disk yet.
-    pub fn set_model(&self, model: DiskModel) {
-        self.tree.set_model(model);
     }
 
     /// Writes out the recording, and returns its current crash point.

@@ -21,11 +21,11 @@ use nix::errno::Errno;
 use vfs::{SystemDisk, Vfs};
 
 pub(super) use self::durability::SyncScope;
+use super::super::FileOperation;
 use super::super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::super::faulty_file::{Changes, FaultyFile, Shared};
 use super::super::orders::Operation;
 use super::super::recording::{Effect, Recorder};
-use super::super::{DiskModel, FileOperation};
 use super::call::Call;
 use super::inode::{Inode, rights};
 use super::limits;
@@ -69,7 +69,6 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[derive(Debug, Default)]
 struct State {
-    model: DiskModel,
     names: Names,
     inodes: BTreeMap<Id, Inode>,
     next: Id,
@@ -78,8 +77,6 @@ struct State {
     removed: BTreeSet<Id>,
     /// The journal is durable for changes with lower numbers.
     committed: u64,
-    /// Whether a synchronous write ever made other writes durable.
-    has_widened_sync: bool,
     /// The [`limits`] that the program has met.
     limits: BTreeSet<&'static str>,
     /// Files from `O_TMPFILE` that have not had a name yet.

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use super::content::Content;
 use super::loss::{self, Loss, LossKind};
 use super::{Change, Effect, Id, Recording, Snapshot, split};
-use crate::disk::DiskModel;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 /// The guarantees of the file system. The default covers ext4 with its default options.
@@ -21,23 +20,13 @@ pub struct Model {
     pub posix: bool,
     /// Any sector of an append can be lost on its own, even in a new block.
     pub append_holes: bool,
-    /// Must be the version under which the recording was made.
-    #[serde(default = "DiskModel::unversioned")]
-    pub version: DiskModel,
 }
 
 impl Model {
-    /// Whether a file's length can reach the disk before its data.
-    pub(super) fn has_holes(self) -> bool {
-        self.append_holes || self.version != DiskModel::V1
-    }
-
     /// Returns the bytes around `offset` that a write to a file of `length` loses together. A new block stays an
     /// unwritten extent until all of it is on the disk.
     pub(super) fn unit_at(self, offset: u64, length: u64) -> Range<u64> {
-        let is_new = self.version != DiskModel::V1
-            && !self.append_holes
-            && offset >= length.next_multiple_of(PAGE_BYTES);
+        let is_new = !self.append_holes && offset >= length.next_multiple_of(PAGE_BYTES);
         let bytes = if is_new { PAGE_BYTES } else { SECTOR_BYTES };
         offset / bytes * bytes..(offset / bytes + 1) * bytes
     }

@@ -16,8 +16,7 @@ use std::io;
 use std::ops::Range;
 
 use super::crash_point::Pending;
-use super::{Change, CrashPoint, Effect, Id, Loss, LossKind, Model, Snapshot, split};
-use crate::disk::DiskModel;
+use super::{Change, CrashPoint, Effect, Id, Loss, LossKind, Snapshot, split};
 use crate::disk::mounted::Place;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
@@ -125,15 +124,14 @@ impl<'p> Builder<'p> {
         let model = self.point.model;
         let content = self.state.snapshot.content(file);
         let losses = self.files.entry(file).or_insert_with(|| FileLosses::new(content.length));
-        let is_atomic = model.version == DiskModel::V1;
         let is_truncation = length < std::mem::replace(&mut losses.cached_length, length);
-        let block_end = length.next_multiple_of(if is_atomic { SECTOR_BYTES } else { PAGE_BYTES });
+        let block_end = length.next_multiple_of(PAGE_BYTES);
         losses.is_length_fixed |=
             self.has_journal_ended || !is_durable && own.iter().any(|it| it.kind != LossKind::Hole);
         let is_lost = losses.is_length_fixed;
         let mut kind = is_lost.then_some(LossKind::Whole);
         if is_lost && is_truncation {
-            losses.freed_from = losses.freed_from.min(if is_atomic { 0 } else { block_end });
+            losses.freed_from = losses.freed_from.min(block_end);
         } else if !is_lost {
             content.resize(content.length.clamp(length, block_end))?;
             losses.has_zero_tail &= length >= losses.length;
@@ -141,7 +139,7 @@ impl<'p> Builder<'p> {
             losses.stale_sectors.split_off(&(block_end / SECTOR_BYTES));
         }
         // ext4 writes the zeros before it commits the truncation, and XFS does not.
-        let is_forced = !is_lost && (is_atomic || !model.posix);
+        let is_forced = !is_lost && !model.posix;
         let tail = length..block_end.min(content.length);
         for part in split(&tail, SECTOR_BYTES).filter(|_| is_truncation) {
             // A truncation that another loss takes along is lost as a whole.
@@ -171,21 +169,16 @@ impl<'p> Builder<'p> {
         losses.cached_length = losses.cached_length.max(range.end);
         if range.end > length {
             losses.is_length_fixed |= self.has_journal_ended;
-            losses.length = if is_length_durable {
-                range.end
-            } else {
-                losses.appended_length(range, own, model)
-            };
+            losses.length =
+                if is_length_durable { range.end } else { losses.appended_length(range, own) };
             losses.is_length_fixed |= losses.length < range.end;
             content.resize(losses.length.max(content.length))?;
         }
         let mut kept: Vec<Range<u64>> = Vec::new();
         for part in split(&(range.start..range.end.min(losses.length)), SECTOR_BYTES) {
             let unit = model.unit_at(part.start, change.old_length);
-            // Without holes, the end of a file reaches the disk before a length that covers it.
-            let is_forced = is_length_durable && !model.has_holes() && unit.end > length;
             let written = unit.start.max(range.start)..unit.end.min(range.end).min(losses.length);
-            if !losses.keeps(&unit, !is_forced && overlaps(own, &written)) {
+            if !losses.keeps(&unit, overlaps(own, &written)) {
                 continue;
             }
             match kept.last_mut() {
@@ -236,23 +229,20 @@ impl FileLosses {
     }
 
     /// Returns the length after an append: its end, a page boundary before that, or the old length.
-    fn appended_length(&self, range: &Range<u64>, own: &[Loss], model: Model) -> u64 {
+    fn appended_length(&self, range: &Range<u64>, own: &[Loss]) -> u64 {
         let start = self.length.max(range.start);
         let sector = start / SECTOR_BYTES;
-        if self.is_length_fixed || !model.has_holes() && self.stale_sectors.contains(&sector) {
+        if self.is_length_fixed {
             return self.length;
         }
-        let ends_append = |it: &&Loss| {
-            it.bytes.end > sector * SECTOR_BYTES
-                && !(model.has_holes() && it.kind == LossKind::Hole)
-        };
+        let ends_append =
+            |it: &&Loss| it.bytes.end > sector * SECTOR_BYTES && it.kind != LossKind::Hole;
         match own
             .iter()
             .filter(ends_append)
             .map(|it| it.bytes.start / PAGE_BYTES * PAGE_BYTES)
             .min()
         {
-            Some(page) if page <= start && model.version == DiskModel::V1 => self.length,
             Some(page) => page.max(self.length),
             None => range.end,
         }

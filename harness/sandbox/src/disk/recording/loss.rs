@@ -9,7 +9,6 @@ use rand::rngs::ChaCha8Rng;
 
 use super::crash_point::Pending;
 use super::{CrashPoint, Model, Recording, split};
-use crate::disk::DiskModel;
 use crate::disk::survival::{PAGE_BYTES, SECTOR_BYTES};
 
 /// What happens to a change.
@@ -112,13 +111,13 @@ pub(super) fn of_write(
             add(LossKind::Torn, bytes);
         }
     }
-    if is_append && model.has_holes() {
+    if is_append {
         add(LossKind::Hole, range.clone());
         for bytes in tears(&starts) {
             add(LossKind::Hole, bytes);
         }
     }
-    if model.version != DiskModel::V1 && range.start / PAGE_BYTES > length / PAGE_BYTES {
+    if range.start / PAGE_BYTES > length / PAGE_BYTES {
         // The writeback of an earlier page can take the length into the gap before this write.
         add(LossKind::Torn, (length + 1).next_multiple_of(PAGE_BYTES)..range.end);
     }
@@ -129,7 +128,7 @@ pub(super) fn of_write(
 pub(super) fn of_resize(operation: usize, old: u64, new: u64, model: Model) -> Vec<Loss> {
     let mut losses = vec![Loss::whole(operation)];
     let bytes = new..old.min(new.next_multiple_of(PAGE_BYTES));
-    if model.version != DiskModel::V1 && !bytes.is_empty() {
+    if !bytes.is_empty() {
         losses.push(Loss { operation, kind: LossKind::Torn, bytes: 0..0 });
         losses.extend(model.posix.then_some(Loss { operation, kind: LossKind::Hole, bytes }));
     }

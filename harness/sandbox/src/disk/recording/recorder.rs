@@ -11,7 +11,6 @@ use std::time::{Duration, SystemTime};
 
 use super::stacks::StackCollector;
 use super::{BYTES, Call, Caller, Effect, InitialData, OPERATIONS, Operation, StackRequest};
-use crate::disk::DiskModel;
 
 /// Each operation also counts with this size against the limit, because a replay keeps it in memory.
 const OPERATION_BYTES: u64 = 1024;
@@ -39,8 +38,6 @@ pub struct RecorderOptions {
     pub intercepts_file_calls: bool,
     /// Whether syncs and callers are left out, because the reader needs only the final contents.
     pub only_contents: bool,
-    /// Decides how far each fsync commits the journal.
-    pub disk_model: DiskModel,
 }
 
 impl RecorderOptions {
@@ -56,7 +53,6 @@ impl RecorderOptions {
             watches_outside: false,
             intercepts_file_calls: true,
             only_contents: false,
-            disk_model: DiskModel::default(),
         }
     }
 }
@@ -64,8 +60,6 @@ impl RecorderOptions {
 /// Writes one recording.
 pub struct Recorder {
     pub(in crate::disk) options: RecorderOptions,
-    /// False in live runs, whose plans count on the requests that FUSE alone sends.
-    pub(in crate::disk) observes_system_calls: bool,
     position: Box<dyn Fn() -> u64 + Send + Sync>,
     log: Mutex<Log>,
 }
@@ -110,7 +104,7 @@ impl Recorder {
             stacks: StackCollector::new(&options),
             error: None,
         };
-        Ok(Recorder { options, observes_system_calls: false, position, log: Mutex::new(log) })
+        Ok(Recorder { options, position, log: Mutex::new(log) })
     }
 
     fn log(&self) -> MutexGuard<'_, Log> {

@@ -114,7 +114,6 @@ fn a_missing_directory_fsync_fails_only_under_posix() {
 #[test]
 #[ignore = "slow tier"]
 fn holes_and_losses_follow_the_options() {
-    let test = json!({"setup": ": > log", "workload": APPEND, "check": format!("tr -d '\\0' < log | cmp - log; {HAS_ALL}")});
     let report = find(
         &json!({"setup": ": > log", "workload": APPEND, "check": format!(": accept; {HAS_ALL}")}),
         "",
@@ -122,8 +121,6 @@ fn holes_and_losses_follow_the_options() {
         "! od -An -tx1 log | grep -q 00 || exit 1",
     );
     assert_eq!(cause(&report, "hole in `write log`")["file_systems"], json!(["ext4"]));
-    run(test.clone(), "--disk-model v1", 0);
-    cause(&run(test, "--disk-model v1 --append-holes", 1), "hole in `write log`");
     let one_block = json!({"setup": "seq 400 > all; : > log", "workload": "dd if=all of=log bs=4k conv=notrunc", "check": "grep -q 1 all; ! grep -qa 1 log || cmp all log"});
     run(one_block.clone(), "", 0);
     assert_eq!(cause(&run(one_block, "--append-holes", 1), "hole in")["file_systems"], json!([]));

@@ -106,7 +106,7 @@ fn live_runs_see_syncfs_and_corrupt_a_single_node() {
 
 #[test]
 #[ignore = "slow tier"]
-fn a_live_power_loss_leaves_zeros_except_in_plans_without_a_disk_model() {
+fn a_live_power_loss_leaves_zeros() {
     require::fuse();
     let here = log_server("rejects-zeros", "power-loss");
     here.write(
@@ -117,9 +117,4 @@ fn a_live_power_loss_leaves_zeros_except_in_plans_without_a_disk_model() {
     let fails = |seed| here.try_schism(&format!("run suite.yaml --seed {seed}")).0 == Some(1);
     assert!((1..=8).any(fails));
     assert_has(&here.read("runs/test/latest/nodes/n1/node.log"), "a file has zeros");
-    here.write(
-        "old.yaml",
-        &here.read("runs/test/latest/plan.yaml").replace("    disk-model: v2\n", ""),
-    );
-    here.schism("replay old.yaml", 0);
 }

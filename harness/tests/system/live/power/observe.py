@@ -102,16 +102,16 @@ def silent():
     assert_silence(cut_at_a_write)
     assert_silence(lambda: ctl("disk n1 error.slow-syncs=1ms power-loss=true") or write(), stays_off=False)
     assert_silence(lambda: [ctl(it) for it in ["hold n1", "partition n1 n2", "power-loss n1"]])
-    closing("kill n1")
+    assert_kill_closes()
 
 
 def write():
     connect(b"w").close()
 
 
-def closing(fault="power-loss n1"):
+def assert_kill_closes():
     idle = connect()
-    ctl(fault)
+    ctl("kill n1")
     assert idle.recv(1) == b""
     with contextlib.suppress(ConnectionRefusedError):
         connect()

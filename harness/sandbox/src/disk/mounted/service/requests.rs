@@ -233,7 +233,7 @@ impl Filesystem for Service {
             Caller::mark_synchronous_write();
         }
         let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
-        let written = file.and_then(|file| self.tree.write(&file, offset, data, is_synchronous));
+        let written = file.and_then(|file| self.tree.write(&file, offset, data));
         if is_writeback {
             self.calls.note_writeback(id.0);
         } else if is_synchronous && written.is_ok() {

@@ -34,7 +34,6 @@ use self::writers::Writers;
 use super::limits;
 use super::names::Id;
 use super::tree::{SyncScope, Tree};
-use crate::disk::DiskModel;
 use crate::disk::recording::{Caller, Recorder};
 use crate::disk::survival::PAGE_BYTES;
 use crate::isolation::sync_calls::{self, BlockedCall, Rule};
@@ -264,9 +263,6 @@ impl SystemCalls {
         sync: &dyn Fn(SyncScope) -> io::Result<()>,
     ) -> io::Result<()> {
         let is_live = !self.tree.observes_system_calls();
-        if is_live && self.tree.model() == DiskModel::V1 {
-            return sync(SyncScope::default());
-        }
         let expected = self.state().expected.get_mut(&thread).and_then(|syncs| {
             let index = syncs.iter().position(|it| it.inode == inode)?;
             Some(syncs.remove(index).scope)

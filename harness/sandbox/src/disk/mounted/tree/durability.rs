@@ -15,6 +15,7 @@ use rand::{Rng, RngExt};
 use vfs::VfsFile;
 
 use super::{Call, Id, Open, ROOT, State, Tree, limits, locked};
+use crate::disk::FileOperation;
 use crate::disk::book::{Fate, What};
 use crate::disk::faulty_file::Changes;
 use crate::disk::orders::Operation;
@@ -22,10 +23,6 @@ use crate::disk::power::Outage;
 use crate::disk::power_loss::{LossReport, restore_file};
 use crate::disk::recording::{Effect, Recorder};
 use crate::disk::survival::{PAGE_BYTES, Remains};
-use crate::disk::{DiskModel, FileOperation};
-
-const WIDENED_SYNCS: &str = "a synchronous write (O_SYNC, O_DSYNC, RWF_DSYNC) also made other writes \
-    to its file durable, because FUSE syncs whole files: a missing fsync of those goes unnoticed";
 
 /// The changes that one sync covers. By default, these are all changes of its inode so far.
 #[derive(Default)]
@@ -43,14 +40,6 @@ pub(in super::super) struct SyncStart {
 }
 
 impl Tree {
-    pub(in super::super) fn set_model(&self, model: DiskModel) {
-        self.state().model = model;
-    }
-
-    pub(in super::super) fn model(&self) -> DiskModel {
-        self.state().model
-    }
-
     /// Writes `data`, and returns how many bytes were written. As on Linux, a write that fails has
     /// written nothing, and one that fails after its first page is short.
     pub(in super::super) fn write(
@@ -58,7 +47,6 @@ impl Tree {
         file: &Open,
         offset: u64,
         mut data: &[u8],
-        is_synchronous: bool,
     ) -> io::Result<usize> {
         if let Err(error) = self.shared.faults.strike(Operation::Write) {
             let head = (offset.next_multiple_of(PAGE_BYTES) - offset) as usize;
@@ -74,17 +62,13 @@ impl Tree {
         file.write(data, offset)?;
         self.record_write(number, file.id(), offset, data);
         let mut state = self.state();
-        let model = state.model;
         let inode = state.inode(file.id())?;
         let allocates = end > length.min(inode.allocated_bytes);
         // An overwrite changes only the times, and not even those within one tick of the kernel's clock.
-        if allocates || model == DiskModel::V1 {
-            inode.journal(self.shared.ledger.next(), allocates);
+        if allocates {
+            inode.journal(self.shared.ledger.next(), true);
         }
         inode.allocated_bytes = inode.allocated_bytes.max(end.next_multiple_of(PAGE_BYTES));
-        inode.has_buffered_writes |= !is_synchronous;
-        let is_widened = is_synchronous && inode.has_buffered_writes;
-        state.has_widened_sync |= is_widened;
         Ok(data.len())
     }
 
@@ -157,7 +141,6 @@ impl Tree {
         is_data_only: bool,
         scope: &SyncScope,
     ) -> io::Result<()> {
-        self.state().inode(file.id())?.has_buffered_writes = false;
         let start = scope.start.map_or_else(|| self.sync_start(file.id(), is_data_only), Ok)?;
         let sync = || match &scope.range {
             Some(range) => file.sync_with(&|below, fate| {
@@ -201,8 +184,7 @@ impl Tree {
                 Call { operation: FileOperation::Fsync, paths: vec!["(all files)".to_owned()] };
             recorder.record(end, Some(call), Effect::SyncAll, &[]);
         }
-        for (id, inode) in &mut self.state().inodes {
-            inode.has_buffered_writes = false;
+        for id in self.state().inodes.keys() {
             ledger.settle(*id, end, Fate::Durable)?;
         }
         self.commit(end)
@@ -261,17 +243,13 @@ impl Tree {
                     change.fate = Fate::Pending;
                 }
             }
-            let bytes =
-                restore_file(changes, &self.content(id), journal_end, state.model, remains, rng)?;
+            let bytes = restore_file(changes, &self.content(id), journal_end, remains, rng)?;
             lost.note_content(&state.path(id, None), bytes);
         }
         state.removed = state.inodes.keys().copied().collect();
         self.forget_removed(&mut state)?;
         let State { inodes, names, .. } = &mut *state;
         inodes.retain(|id, _| *id == ROOT || names.links(*id) > 0);
-        for inode in inodes.values_mut() {
-            inode.has_buffered_writes = false;
-        }
         Ok(lost)
     }
 
@@ -281,14 +259,11 @@ impl Tree {
             return self.state().limits.iter().copied().collect();
         }
         let state = self.state();
-        if state.model == DiskModel::V1 {
-            return Vec::from_iter(state.has_widened_sync.then_some(WIDENED_SYNCS));
-        }
         limits::OF_LIVE_RUNS.into_iter().filter(|it| state.limits.contains(it)).collect()
     }
 
     pub(in super::super) fn observes_system_calls(&self) -> bool {
-        self.recorder.as_ref().is_some_and(|it| it.observes_system_calls)
+        self.recorder.is_some()
     }
 
     pub(in super::super) fn records_only_contents(&self) -> bool {

@@ -20,7 +20,6 @@ use crate::disk::recording::{Attributes, Effect, Recorder};
 impl Tree {
     /// Starts a recording, with the present files as durable.
     pub(in super::super) fn record_to(&mut self, recorder: Recorder) -> io::Result<()> {
-        self.set_model(recorder.options.disk_model);
         self.recorder = Some(recorder);
         let (state, mut seen) = (self.state(), BTreeSet::new());
         let mut rest = vec![ROOT];

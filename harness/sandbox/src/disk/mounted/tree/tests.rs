@@ -49,11 +49,11 @@ fn a_power_loss_takes_what_was_not_synced_and_nothing_else() {
     let (_scratch, tree) = disk();
     let below = find(&tree, "below").unwrap();
     let new = create(&tree, below, "new");
-    tree.write(&new, 0, b"synced", false).unwrap();
+    tree.write(&new, 0, b"synced").unwrap();
     tree.sync(&new, false).unwrap();
-    tree.write(&new, 6, b" and not", false).unwrap();
+    tree.write(&new, 6, b" and not").unwrap();
     tree.rename((below, "old".as_ref()), (ROOT, "moved".as_ref()), RenameFlags::empty()).unwrap();
-    tree.write(&create(&tree, ROOT, "gone"), 0, b"x", false).unwrap();
+    tree.write(&create(&tree, ROOT, "gone"), 0, b"x").unwrap();
     assert_eq!(content(&tree, "below/new").as_deref(), Some("synced and not"));
     let lost = tree.lose_power(Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap();
     assert_eq!(lost.total, Lost { bytes: 8, files: 1, names: 2 });
@@ -106,10 +106,10 @@ fn ordered_failures_reach_the_server_and_are_counted() {
     let file = create(&tree, ROOT, "log");
     let orders = scratch.path().join("orders");
     Orders { failing_syncs: 1.0, ..Orders::default() }.give(&orders).unwrap();
-    tree.write(&file, 0, b"lost", false).unwrap();
+    tree.write(&file, 0, b"lost").unwrap();
     assert_eq!(tree.sync(&file, false).unwrap_err().raw_os_error(), Some(Errno::EIO as i32));
     Orders { full: 1.0, ..Orders::default() }.give(&orders).unwrap();
-    assert_eq!(tree.write(&file, 4, b"x", false).unwrap_err().kind(), io::ErrorKind::StorageFull);
+    assert_eq!(tree.write(&file, 4, b"x").unwrap_err().kind(), io::ErrorKind::StorageFull);
     Orders::default().give(&orders).unwrap();
     tree.sync(&file, false).unwrap();
     let hits = Hits { failed_syncs: 1, full: 1, ..Hits::default() };
@@ -121,7 +121,7 @@ fn ordered_failures_reach_the_server_and_are_counted() {
 #[test]
 fn all_files_come_back_to_their_directory() {
     let (scratch, tree) = disk();
-    tree.write(&create(&tree, ROOT, "log"), 0, b"text", false).unwrap();
+    tree.write(&create(&tree, ROOT, "log"), 0, b"text").unwrap();
     let link = (FileType::Symlink, 0o777);
     tree.make((ROOT, "link".as_ref()), link, OWNER, "log".as_ref()).unwrap();
     let data = scratch.path().join("data");

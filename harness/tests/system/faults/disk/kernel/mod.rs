@@ -13,8 +13,8 @@ use std::path::Path;
 use itertools::Itertools as _;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
+use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::{CrashPoint, Model, RecorderOptions, Recording};
-use sandbox::disk::{DataDirectory, DiskModel};
 
 use self::image::Image;
 use self::losses::LossSearch;
@@ -42,10 +42,7 @@ fn create_image(file_system: &'static str) -> Image {
 fn allows(model: Model, script: &Script, files: &Files) -> bool {
     let home = Path::new(SCRATCH).join("recorded");
     let mut data = DataDirectory::create(&home).unwrap();
-    let options = RecorderOptions {
-        disk_model: model.version,
-        ..RecorderOptions::new(home.join("recording"))
-    };
+    let options = RecorderOptions::new(home.join("recording"));
     data.record(options, Box::new(|| 0)).unwrap();
     let disk = data.mounted().unwrap();
     let script = script.clone();
@@ -68,7 +65,6 @@ fn compare(file_system: &'static str, model: Model) {
     let seeds = first.parse::<u64>().unwrap()..end.parse().unwrap();
     let count = seeds.end - seeds.start;
     let mut outside = Vec::new();
-    let mut outside_v1 = 0;
     for seed in seeds {
         let script = Script::draw(seed);
         let files = image.cut_off(&script);
@@ -77,13 +73,8 @@ fn compare(file_system: &'static str, model: Model) {
                 files.iter().map(|(name, it)| (name, it.iter().dedup_with_count().collect_vec()));
             outside.push(format!("seed {seed}: {script:?} left {:?}", runs.collect_vec()));
         }
-        outside_v1 +=
-            usize::from(!allows(Model { version: DiskModel::V1, ..model }, &script, &files));
     }
-    println!(
-        "{file_system}: of {count} states, {} are outside the model and {outside_v1} outside v1",
-        outside.len()
-    );
+    println!("{file_system}: of {count} states, {} are outside the model", outside.len());
     assert!(outside.is_empty(), "{}", outside.join("\n"));
 }
 
@@ -101,7 +92,7 @@ fn the_posix_model_builds_every_state_that_xfs_leaves() {
 
 #[test]
 #[ignore = "slow tier"]
-fn ext4_leaves_zero_tails_and_torn_truncations_that_v1_lacks() {
+fn ext4_leaves_zero_tails_and_torn_truncations() {
     let image = create_image("ext4");
     for steps in [[Step::Write(5000..5100), Step::Commit], [Step::Resize(4500), Step::WriteBack(1)]]
     {
@@ -110,6 +101,5 @@ fn ext4_leaves_zero_tails_and_torn_truncations_that_v1_lacks() {
         let files =
             (0..20).map(|_| image.cut_off(&script)).find(|it| it["a"].ends_with(&[0])).unwrap();
         assert!(allows(Model::default(), &script, &files));
-        assert!(!allows(Model { version: DiskModel::V1, ..Model::default() }, &script, &files));
     }
 }

@@ -41,7 +41,7 @@ fn durable(tree: &Tree, directory: Id, name: &str, content: &[u8]) -> Arc<Open> 
 }
 
 fn write(tree: &Tree, file: &Open, offset: u64, bytes: &[u8]) {
-    assert_eq!(tree.write(file, offset, bytes, false).unwrap(), bytes.len());
+    assert_eq!(tree.write(file, offset, bytes).unwrap(), bytes.len());
 }
 
 fn rename(tree: &Tree, directory: Id, from: &str, to: &str) {
@@ -87,16 +87,16 @@ fn an_append_can_read_as_zeros_but_its_new_block_is_not_torn() {
 }
 
 #[test]
-fn under_v1_appends_end_at_a_write_or_a_page_and_have_holes_only_on_request() {
+fn appends_end_at_a_write_or_a_page_and_can_have_holes() {
     let append = |tree: &Tree, directory| {
-        tree.set_model(DiskModel::V1);
         let file = durable(tree, directory, "f", &[1; 100]);
         for offset in [100, 2100, 4100] {
             write(tree, &file, offset, &[1; 2000]);
         }
     };
     let logs = |remains| states(remains, append).into_iter().flat_map(Files::into_values);
-    assert!(logs(Remains::Ordered).eq([100, 2100, 4096, 4100, 6100].map(|end| vec![1; end])));
+    let lengths: BTreeSet<_> = logs(Remains::Ordered).map(|log| log.len()).collect();
+    assert_eq!(lengths, [100, 2100, 4096, 4100, 6100].into());
     assert!(logs(Remains::Some).any(|log| log.contains(&0) && log.ends_with(&[1])));
 }
 
@@ -213,28 +213,11 @@ fn a_refused_write_reports_what_it_has_written() {
     let (scratch, tree) = disk();
     let file = durable(&tree, ROOT, "f", &[1; 4000]);
     Orders { full: 1.0, ..Orders::default() }.give(&scratch.path().join("orders")).unwrap();
-    tree.write(&file, 4000, &[2; 50], false).unwrap_err();
+    tree.write(&file, 4000, &[2; 50]).unwrap_err();
     assert_eq!(file.len().unwrap(), 4000);
-    assert_eq!(tree.write(&file, 4000, &[2; 200], false).unwrap(), 96);
-    tree.write(&file, 4096, &[2; 104], false).unwrap_err();
+    assert_eq!(tree.write(&file, 4000, &[2; 200]).unwrap(), 96);
+    tree.write(&file, 4096, &[2; 104]).unwrap_err();
     assert_eq!(file.len().unwrap(), 4096);
-}
-
-#[test]
-fn limits_are_named_where_they_apply() {
-    let (_scratch, tree) = disk();
-    tree.set_model(DiskModel::V1);
-    let limits = || tree.limits().join("\n");
-    let file = durable(&tree, ROOT, "f", b"..");
-    let write_synchronously = || {
-        tree.write(&file, 0, b"x", true).unwrap();
-        tree.sync(&file, true).unwrap();
-    };
-    write_synchronously();
-    assert_eq!(limits(), "");
-    write(&tree, &file, 1, b"x");
-    write_synchronously();
-    assert!(limits().contains("RWF_DSYNC"));
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn byte(step: usize) -> u8 {
     step as u8 + 2
 }
 
-fn run_script(seed: u64, version: DiskModel) -> Script {
+fn run_script(seed: u64) -> Script {
     let scratch = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
     let path = |name: &str| scratch.path().join(name);
     fs::create_dir(path("data")).unwrap();
@@ -62,7 +62,6 @@ fn run_script(seed: u64, version: DiskModel) -> Script {
         Recorder::create(RecorderOptions::new(path("recording")), Box::new(|| 0)).unwrap(),
     )
     .unwrap();
-    tree.set_model(version);
     let first_names = ["a", "b"].map(|it| (it, find(&tree, it).unwrap())).into();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let steps = (0..5).map(|index| run_step(&tree, index, &mut rng)).collect();
@@ -103,7 +102,7 @@ fn run_step(tree: &Tree, index: usize, rng: &mut ChaCha8Rng) -> Step {
         _ => {
             let first = rng.random_range(0..5);
             let range = OFFSETS[first]..OFFSETS[rng.random_range(first + 1..6.min(first + 4))];
-            tree.write(&open, range.start as u64, &vec![byte(index); range.len()], false)
+            tree.write(&open, range.start as u64, &vec![byte(index); range.len()])
                 .map(|_| Step::Write { file, range })
         }
     }
@@ -136,8 +135,8 @@ impl Script {
         self.steps[step..].iter().any(|it| matches!(it, Step::Fsync(synced) if *synced == inode))
     }
 
-    /// Whether an fsync of `inode` commits the journal up to `step`. Since v2, an overwrite is not in the journal.
-    fn is_journaled_for(&self, step: usize, inode: Id, model: Model) -> bool {
+    /// Whether an fsync of `inode` commits the journal up to `step`. An overwrite is not in the journal.
+    fn is_journaled_for(&self, step: usize, inode: Id) -> bool {
         let mut length = if self.first_names.values().contains(&inode) { LENGTH } else { 0 };
         let mut allocated = length;
         let mut is_metadata = false;
@@ -152,14 +151,14 @@ impl Script {
                 allocated = allocated.min(new.next_multiple_of(4096));
             }
         }
-        self.steps[step].changes(inode) && (is_metadata || model.version == DiskModel::V1)
+        self.steps[step].changes(inode) && is_metadata
     }
 
     fn is_metadata_durable(&self, step: usize, model: Model) -> bool {
         match self.steps[step] {
             Step::Resize { file, .. } if model.posix => self.is_synced(step, file),
             _ if model.posix => self.is_synced(step, ROOT),
-            _ => (step..self.steps.len()).any(|at| matches!(self.steps[at], Step::Fsync(inode) if (step..at).any(|it| self.is_journaled_for(it, inode, model)))),
+            _ => (step..self.steps.len()).any(|at| matches!(self.steps[at], Step::Fsync(inode) if (step..at).any(|it| self.is_journaled_for(it, inode)))),
         }
     }
 
@@ -202,10 +201,9 @@ impl Script {
     fn allowed_contents(&self, file: Id, lost: &[usize], model: Model) -> BTreeSet<Vec<u8>> {
         let first =
             if self.first_names.values().contains(&file) { vec![1; LENGTH] } else { Vec::new() };
-        // Each length with the number of steps that it covers, and each part of a write with whether it appends.
-        let (mut lengths, mut parts) = (vec![(0, first.len())], Vec::new());
+        // Each length, and each part of a write with whether it appends.
+        let (mut lengths, mut parts) = (vec![first.len()], Vec::new());
         let (mut cached, mut is_journaled, mut freed) = (first.len(), true, usize::MAX);
-        let is_v1 = model.version == DiskModel::V1;
         for (index, step) in self.steps.iter().enumerate() {
             is_journaled &= model.posix || !lost.contains(&index);
             match step {
@@ -213,14 +211,14 @@ impl Script {
                     is_journaled &= !lost.contains(&index);
                     let bytes = *length..length.next_multiple_of(4096);
                     if *length < cached && !is_journaled {
-                        freed = freed.min(if is_v1 { 0 } else { bytes.end });
+                        freed = freed.min(bytes.end);
                     }
-                    if *length < cached.min(freed).min(bytes.end) && !is_v1 {
+                    if *length < cached.min(freed).min(bytes.end) {
                         parts.push(Part { step: index, bytes, old_length: usize::MAX });
                     }
                     cached = *length;
                     if is_journaled {
-                        lengths = vec![(index + 1, cached)];
+                        lengths = vec![cached];
                     }
                 }
                 Step::Write { range, .. } if step.changes(file) => {
@@ -232,13 +230,9 @@ impl Script {
                         bytes,
                     }));
                     if range.end > cached && is_journaled {
-                        lengths.extend(
-                            (cached.max(if is_v1 { range.start } else { 0 }) + 1..range.end)
-                                .contains(&4096)
-                                .then_some((index + 1, 4096)),
-                        );
+                        lengths.extend((cached + 1..range.end).contains(&4096).then_some(4096));
                         lengths.retain(|_| !self.is_synced(index, file));
-                        lengths.push((index + 1, range.end));
+                        lengths.push(range.end);
                     }
                     cached = cached.max(range.end);
                 }
@@ -249,20 +243,12 @@ impl Script {
         let prefixes =
             sectors.values().map(|writes| (0..=writes.len()).map(|count| writes.split_at(count)));
         let mut contents = BTreeSet::new();
-        for (choice, &(covered, length)) in
-            prefixes.multi_cartesian_product().cartesian_product(&lengths)
-        {
+        for (choice, &length) in prefixes.multi_cartesian_product().cartesian_product(&lengths) {
             let written =
                 choice.iter().flat_map(|(written, _)| written.iter().copied()).collect_vec();
             let is_required = |it: &&Part| {
                 self.is_synced(it.step, file)
-                    || is_v1
-                        && !model.append_holes
-                        && it.bytes.end > it.old_length
-                        && it.step < covered
-                    || !is_v1
-                        && !model.append_holes
-                        && written.iter().any(|other| it.allocates_for(other))
+                    || !model.append_holes && written.iter().any(|other| it.allocates_for(other))
             };
             if !choice.iter().flat_map(|(_, missing)| *missing).any(is_required) {
                 contents.insert(
@@ -287,9 +273,8 @@ impl Script {
             if let Step::Resize { length, .. } = *step
                 && !lost.contains(&index)
             {
-                let keeps_block = model.posix && model.version != DiskModel::V1;
                 let start =
-                    if keeps_block { length.next_multiple_of(4096).min(5120) } else { length };
+                    if model.posix { length.next_multiple_of(4096).min(5120) } else { length };
                 content[start..].copy_from_slice(&ZEROS[start..]);
             }
             let byte = if matches!(step, Step::Write { .. }) { byte(index) } else { 0 };
@@ -395,9 +380,8 @@ fn show<'a>(states: impl Iterator<Item = &'a Files>) -> Vec<String> {
 
 fn compare_with_the_model(seeds: Range<u64>) {
     for seed in seeds {
-        let version = if seed % 3 == 0 { DiskModel::V1 } else { DiskModel::V2 };
-        let (script, mut rng) = (run_script(seed, version), ChaCha8Rng::seed_from_u64(seed));
-        let model = Model { posix: seed % 2 == 1, append_holes: seed % 4 > 1, version };
+        let (script, mut rng) = (run_script(seed), ChaCha8Rng::seed_from_u64(seed));
+        let model = Model { posix: seed % 2 == 1, append_holes: seed % 4 > 1 };
         let point =
             CrashPoint::at(&script.recording, model, script.recording.operations.len()).unwrap();
         let (allowed, context) =
@@ -446,13 +430,13 @@ fn a_write_is_torn_between_the_sectors_that_it_changes() {
     let (scratch, mut tree) = disk();
     let directory = scratch.path().join("recording");
     let (file, mut page) = (create(&tree, ROOT, "f"), [1; 8192]);
-    tree.write(&file, 0, &page, false).unwrap();
+    tree.write(&file, 0, &page).unwrap();
     tree.record_to(
         Recorder::create(RecorderOptions::new(directory.clone()), Box::new(|| 0)).unwrap(),
     )
     .unwrap();
     (page[1500], page[2600]) = (2, 2);
-    tree.write(&file, 0, &page, false).unwrap();
+    tree.write(&file, 0, &page).unwrap();
     let end = tree.recorder.as_ref().unwrap().mark().unwrap();
     let recording = Recording::open(&directory).unwrap();
     let sets = CrashPoint::at(&recording, Model::default(), end)
