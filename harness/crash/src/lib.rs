@@ -11,6 +11,7 @@ mod cases;
 mod commands;
 mod known;
 mod large_files;
+mod migration;
 mod mount_point;
 mod report;
 mod saved;

@@ -11,6 +11,7 @@ pub mod footprint;
 pub mod home;
 pub mod image;
 pub mod isolation;
+mod migration;
 pub mod network;
 pub mod process;
 pub mod schema;

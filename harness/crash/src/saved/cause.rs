@@ -5,12 +5,12 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::Result;
-use checker::{Anomaly, AnomalyKind, Finding, Undecided, Verdict};
+use checker::{Anomaly, Finding, Undecided, Verdict};
 use itertools::Itertools as _;
 use results::write_report;
 use serde::{Deserialize, Serialize};
 
-use crate::{Outcome, Symptom, SymptomKind};
+use crate::{Outcome, Symptom, SymptomKind, migration};
 
 pub(super) const FILE: &str = "cause.txt";
 pub(super) const FIELDS_FILE: &str = "cause.json";
@@ -21,32 +21,19 @@ const BYTES_MAX: u64 = 1 << 20;
 pub struct SavedCause {
     /// The heading, the crash point, the losses and the result.
     pub text: String,
-    fields: Fields,
+    fields: CauseFields,
 }
 
+/// The contents of `cause.json`.
 #[derive(Debug, Serialize, Deserialize)]
-struct Fields {
-    heading: String,
-    result: String,
-}
-
-impl Fields {
-    /// Parses the report of an earlier release, which wrote no other file.
-    fn from_report(text: &str) -> Fields {
-        let heading = text.lines().next().and_then(|it| Some(it.split_once(": ")?.1));
-        let row = text.split_once("\n  Result").map(|(_, rest)| {
-            rest.lines().take_while(|it| it.starts_with("   ")).map(str::trim).join(" ")
-        });
-        Fields {
-            heading: heading.unwrap_or(AnomalyKind::FailedRecovery.name()).to_owned(),
-            result: row.unwrap_or_else(|| "the state failed its check".to_owned()),
-        }
-    }
+pub(crate) struct CauseFields {
+    pub(crate) heading: String,
+    pub(crate) result: String,
 }
 
 impl SavedCause {
     pub(crate) fn write(directory: &Path, text: &str, heading: String, result: &str) -> Result<()> {
-        let fields = Fields { heading, result: result.to_owned() };
+        let fields = CauseFields { heading, result: result.to_owned() };
         write_report(&directory.join(FIELDS_FILE), &serde_json::to_vec(&fields)?)?;
         Ok(write_report(&directory.join(FILE), text.as_bytes())?)
     }
@@ -61,7 +48,8 @@ impl SavedCause {
         });
         // The command names a path that may be gone.
         let text = text.lines().take_while(|it| !it.starts_with("  Repeat ")).join("\n");
-        let fields = serde_json::from_str(&fields).unwrap_or_else(|_| Fields::from_report(&text));
+        let fields =
+            serde_json::from_str(&fields).unwrap_or_else(|_| migration::cause_fields(&text));
         SavedCause { text, fields }
     }
 

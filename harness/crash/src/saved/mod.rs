@@ -17,6 +17,7 @@ use results::{Bundle, CrashBundle, RunDirectory};
 use serde::{Deserialize, Serialize};
 
 use self::attributes::Attributes;
+pub(crate) use self::cause::CauseFields;
 pub use self::cause::SavedCause;
 use crate::scratch::{Scratch, Storage, WORK};
 use crate::worker::Worker;

@@ -14,8 +14,7 @@
 //! ```
 //!
 //! Numbers are in native byte order, because writer and reader run on the same machine. Zeros alone
-//! mean a free slot. A skew stays in its slot, so a change touches no other one. Earlier releases
-//! read and write only the first slot.
+//! mean a free slot. A skew stays in its slot, so a change touches no other one.
 //!
 //! Its first 48 bytes are written in one call, but a reader may still see a mixture of old and new bytes,
 //! because file systems do not have to prevent that. Then the checksum is wrong, and the reader

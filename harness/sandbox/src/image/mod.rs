@@ -13,7 +13,7 @@ mod manifest;
 mod mounts;
 mod names;
 mod overlay;
-mod owners;
+pub(crate) mod owners;
 mod rootfs;
 mod seeding;
 #[cfg(test)]
@@ -32,6 +32,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context, Result, ensure};
 
 use crate::isolation::users::id_maps;
+use crate::migration;
 pub use health_check::{HealthCheck, HealthTimes};
 use manifest::{Config, Manifest};
 pub use mounts::{Content, Mount};
@@ -273,10 +274,7 @@ fn unpack(source: &Path, staging: &Path, cache: &Path) -> Result<String> {
     }
     fs::write(image.join(owners::FILE), serde_json::to_vec(&owners)?)?;
     rustix::fs::syncfs(File::open(&image)?)?;
-    if cached.exists() {
-        // An earlier release has unpacked it, and a run may be using those files.
-        fs::rename(image.join(owners::FILE), cached.join(owners::FILE))?;
-    } else {
+    if !migration::upgrade_cached_image(&cached, &image)? {
         fs::rename(image, cached)?;
     }
     Ok(digest)

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::home::resolve;
 
 /// The table, in an image's directory of the cache.
-pub(super) const FILE: &str = "owners-1.json";
+pub(crate) const FILE: &str = "owners-1.json";
 const SET_ID_BITS: u32 = 0o6000;
 
 /// The owner and permissions of a file.
