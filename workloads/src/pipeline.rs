@@ -41,6 +41,7 @@ pub struct PipelineOptions {
     /// linearizable keyspace.
     #[schemars(range(min = 0, max = 1))]
     #[serde(skip_serializing_if = "is_zero")]
+    #[schemars(extend("default" = 0.0))]
     pub observe_ratio: f64,
     /// Whether `SET` has a distant expiry time, and `UNLINK` replaces `DEL`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -80,7 +80,8 @@ impl<A> OptionsFilter<A> {
     }
 
     /// Adds the collected options to `workload`, if there were any.
-    pub(crate) fn finish(self, workload: WorkloadSpec) -> WorkloadSpec {
+    pub(crate) fn finish(mut self, workload: WorkloadSpec) -> WorkloadSpec {
+        self.options.check_seconds.take_if(|it| *it == SECONDS_DEFAULT);
         if self.options == CommandOptions::default() {
             return workload;
         }

@@ -65,8 +65,9 @@ fault_options! {
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
+        #[schemars(extend("default" = "0s"))]
         pub(crate) hold: Duration,
-        /// Whether writes without an fsync survive; default: kill.
+        /// Whether writes without an fsync survive; default: kill, but power-loss in `schism crash-points`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(crate) by: Option<CrashKind>,
         /// Starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is

@@ -18,7 +18,8 @@ fault_options! {
     pub struct PortPartitionSpec {
         /// The TCP or UDP port, at either end.
         port: NonZeroU16,
-        /// The shapes of `partition` except swizzle, of which one is chosen each time; default: isolate.
+        /// The shapes of `partition` except swizzle, of which one is chosen each time. Without it, `nodes` and
+        /// `at-once` select the nodes to isolate.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         shapes: Vec<Shape>,
         /// Or the links between these groups.

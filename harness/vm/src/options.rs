@@ -19,6 +19,7 @@ pub struct RecordOptions {
     /// Variables that the run inherits, although they look like secrets.
     pub environment: Vec<String>,
     /// The memory for all processes and their files, in MiB. The default is 2048.
+    #[schemars(extend("default" = MEMORY_MB))]
     pub memory_mb: Option<u32>,
 }
 
@@ -32,7 +33,8 @@ impl RecordOptions {
         self.resolve_paths().map(drop)
     }
 
-    pub(crate) fn memory_mb(&self) -> u32 {
+    /// Returns the memory of the machine in MiB.
+    pub fn memory_mb(&self) -> u32 {
         self.memory_mb.unwrap_or(MEMORY_MB)
     }
 

@@ -21,10 +21,12 @@ pub struct Keyspace {
     pub w: Level,
     /// Which nodes count: `strict` (the default), or `sloppy` to use fallback replicas.
     #[serde(default, skip_serializing_if = "Quorum::is_default")]
+    #[schemars(extend("default" = "strict"))]
     pub quorum: Quorum,
     /// How `siblings` orders writes: `dotted` (the default), or `server-vector`, which loses writes by
     /// design.
     #[serde(default, skip_serializing_if = "Causality::is_default")]
+    #[schemars(extend("default" = "dotted"))]
     pub causality: Causality,
     /// The maximum number of pairs in a server vector, above which the oldest is dropped; without
     /// it none is dropped.
@@ -32,6 +34,7 @@ pub struct Keyspace {
     pub vector_limit: Option<usize>,
     /// The number of siblings beyond which a write is refused. Default: 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = 100))]
     pub max_siblings: Option<usize>,
 }
 

@@ -99,7 +99,7 @@ macro_rules! workload_options {
 }
 
 /// The options of random transactions as they are written, because the default of `varying` depends on
-/// which others are present. Plans have all of those, so one without `varying` keeps its fixed shape.
+/// the others.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case", expecting = "a map of options")]
 struct RandomInput {
@@ -142,8 +142,8 @@ macro_rules! random_options {
             #[schemars(range(min = 0, max = 1))]
             read_ratio: f64 = 0.5,
             /// Whether `keys`, `writes-per-key` and `max-length` are upper limits, below which the values
-            /// change during a run. Absent: true for an `append` or `predicate` that sets none of the three.
-            #[serde(skip_serializing_if = "options::is_default")]
+            /// change during a run. Absent: true for an `append` or `predicate` that changes none of the three.
+            #[schemars(skip_serializing_if = "options::is_default")]
             varying: bool = false,
         });
 
@@ -158,7 +158,9 @@ macro_rules! random_options {
                 }
                 let may_vary = has_predicates || matches!($write, Action::Append);
                 let default = $options::default();
-                let has_shape = input.keys.or(input.writes_per_key).or(input.max_length).is_some();
+                let has_shape = input.keys.is_some_and(|it| it != default.keys)
+                    || input.writes_per_key.is_some_and(|it| it != default.writes_per_key)
+                    || input.max_length.is_some_and(|it| it != default.max_length);
                 Ok($options {
                     keyspace: input.keyspace.unwrap_or(default.keyspace),
                     keys: input.keys.unwrap_or(default.keys),

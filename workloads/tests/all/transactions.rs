@@ -296,11 +296,11 @@ async fn a_program_that_replies_with_other_steps_is_broken() {
 }
 
 #[test]
-fn append_varies_its_shape_unless_a_suite_or_an_old_plan_fixes_it() {
+fn append_varies_its_shape_unless_a_suite_changes_it() {
     let draw = |options: &str| generate(&format!("append: {{ {options} }}"), 1, 50);
-    let old_plan = "keys: 8, writes-per-key: 32, max-length: 4";
-    assert_eq!(draw(old_plan), draw("varying: false"));
-    assert_ne!(draw(old_plan), draw(""));
+    assert_eq!(draw("keys: 8, writes-per-key: 32, max-length: 4"), draw(""));
+    assert_ne!(draw("varying: false"), draw(""));
+    assert_eq!(draw("keys: 9"), draw("keys: 9, varying: false"));
     for yaml in ["append:", "append: { varying: false }", "append: { keys: 2, varying: true }"] {
         let spec = crate::registry::parse(yaml).unwrap();
         assert_eq!(crate::registry::parse(&json!(spec).to_string()), Ok(spec));

@@ -36,6 +36,7 @@ macro_rules! fault_options {
             pub nodes: Vec<String>,
             /// How many of the selected nodes are affected at once; default: one.
             #[serde(default, skip_serializing_if = "crate::plan::fault::AtOnce::is_one")]
+            #[schemars(extend("default" = "one"))]
             pub at_once: $crate::plan::fault::AtOnce,
             $($own)*
             /// Mean time from the end of one fault to the start of the next.

@@ -3,6 +3,8 @@
 //! It is derived from the types that parse a suite, and their doc comments are its descriptions. What
 //! depends on other values, such as `w` being at most `n`, is left to validation.
 
+#[cfg(test)]
+mod tests;
 pub(crate) mod values;
 
 use regex_lite::Regex;

@@ -22,6 +22,7 @@
 //! ```
 
 mod datacentres;
+mod defaults;
 mod diagnose;
 mod embedded;
 mod hosts;
@@ -144,6 +145,7 @@ pub struct Suite {
     pub background_work: Option<Duration>,
     /// With `false`, a run can be valid although the cluster never serves again after the faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = true))]
     pub expect_recovery: Option<bool>,
     /// Whether `schism crash-points` accepts failures after a crash before the first acknowledged update.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -176,12 +178,14 @@ pub struct ClusterSpec {
     pub nodes: usize,
     /// How many of the nodes, the last ones, start outside the cluster. They can `join` later.
     #[serde(default, skip_serializing_if = "is_zero")]
+    #[schemars(extend("default" = 0))]
     pub spares: usize,
     /// Autoscaling policy. `None`: only faults change the membership.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scale: Option<Policy>,
     /// The servers to test. Default: `schism`, the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = "schism"))]
     pub target: Option<TargetSpec>,
     /// The machine of each node. By default all run on this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -194,33 +198,38 @@ pub struct ClusterSpec {
     #[serde(default = "half_a_second", with = "duration")]
     #[schemars(with = "DurationText")]
     pub timeout: Duration,
-    /// How often nodes remove tombstones that every replica has. If it is set, a run must show that
-    /// some were removed. `None`: the store's default interval, and no such requirement.
+    /// How often nodes remove tombstones that every replica has. With another value than the
+    /// default, a run must show that some were removed.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "1m"))]
     pub reap_every: Option<Duration>,
     /// Size in bytes at which a node writes its memtable as a table and begins a new log. `None`:
     /// the store's default, which runs of a few minutes never reach.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = 67_108_864))]
     pub memtable_bytes: Option<usize>,
     /// Whether a power loss can lose any sector of an append, even in a new block. Default: only for
     /// the bundled store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub append_holes: Option<bool>,
     /// Whether the files that an external target writes before the cluster is first ready become
-    /// durable then. Default: `true`, but `false` in a plan.
+    /// durable then. Default: `true`, but `false` in `schism crash-points`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<bool>,
     /// The size in bytes of all hints that a node keeps. `None`: the store's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = 67_108_864))]
     pub hint_bytes: Option<usize>,
     /// The age at which a node drops a hint that it could not deliver. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "3h"))]
     pub hint_age: Option<Duration>,
     /// How often a node gossips. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "100ms"))]
     pub gossip_every: Option<Duration>,
     /// Shares of the ring by node. A node of weight 0 (`n4: 0`) holds no keys until a `reconfigure`
     /// fault gives it a weight. Nodes that are not named have weight 1.

@@ -43,10 +43,12 @@ impl Suite {
         let mut suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         suite.variables.clear();
+        suite.unset_defaults();
         known_failures::strip_keyspace_prefixes(&mut suite);
         validate(&suite)
             .and_then(|()| known_failures::validate(&suite))
             .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        suite.cluster.unset_defaults_of_target();
         suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();
         references::register_names(&suite);
         Ok(suite)

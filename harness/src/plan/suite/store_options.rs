@@ -49,29 +49,36 @@ store_options! {
     /// Keyspaces by name, which is the prefix of a key before its first `:`. Required.
     keyspaces: BTreeMap<String, Keyspace> = BTreeMap::new(),
     /// When to fsync: `always` (the default), `never`, or at an interval such as `100ms`.
+    #[schemars(extend("default" = "always"))]
     sync: Sync = Sync::default(),
     /// How long a coordinator waits for a quorum. Default: `500ms`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "500ms"))]
     timeout: Duration = half_a_second(),
-    /// How often nodes remove tombstones: `1m` by default, and at least `10ms`. If it is set, a run
-    /// must show that some were removed.
+    /// How often nodes remove tombstones: `1m` by default, and at least `10ms`. With another value,
+    /// a run must show that some were removed.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "1m"))]
     reap_every: Duration = None,
     /// The size at which a node flushes its memtable. Use about `4000` to exercise compaction. Default:
     /// 64 MiB.
+    #[schemars(extend("default" = 67_108_864))]
     memtable_bytes: usize = None,
     /// The size of all hints that a node keeps. Default: 64 MiB.
+    #[schemars(extend("default" = 67_108_864))]
     hint_bytes: usize = None,
     /// The age at which a node drops a hint. With sloppy quorums, a longer outage can lose acknowledged
     /// writes. Default: `3h`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "3h"))]
     hint_age: Duration = None,
     /// The interval between gossip rounds, from `10ms` to `250ms`. Default: `100ms`.
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "100ms"))]
     gossip_every: Duration = None,
     /// Each node's share of the ring, from 0 to 1000, as in `{ n1: 2 }`. Default: 1.
     #[schemars(with = "NodeWeights")]
@@ -80,6 +87,7 @@ store_options! {
     #[schemars(with = "NodeGroups")]
     racks: Places = Places::new(),
     /// How many nodes, the last ones, are not members at first. They can `join` later.
+    #[schemars(extend("default" = 0))]
     spares: usize = 0,
     /// The policy by which spares join and members leave during the phase `faults`. It follows the
     /// measured load, so runs with one seed differ. The suite `elastic` is an example.

@@ -23,13 +23,15 @@ pub struct Timeouts {
     /// For each `setup` command. Default: `20s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "20s"))]
     pub setup: Option<Duration>,
     /// For each `ready`, `leader`, `promote` and `membership` command. Default: `5s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
+    #[schemars(extend("default" = "5s"))]
     pub command: Option<Duration>,
     /// For each connection and request of the harness itself. Default: the longest workload `timeout`,
-    /// and at least `1s`.
+    /// and at least `1s`, but less for status checks.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub connect: Option<Duration>,
@@ -73,8 +75,7 @@ impl Suite {
     }
 
     pub(crate) fn recovery_timeout(&self) -> Duration {
-        let default = self.timeouts.until_serving().max(self.phases.quiesce);
-        self.timeouts.recovery.unwrap_or(default)
+        self.timeouts.recovery.unwrap_or(self.timeouts.until_serving().max(self.phases.quiesce))
     }
 }
 
@@ -111,6 +112,15 @@ impl Timeouts {
             warm_up: self.warm_up.max(other.warm_up),
             recovery: self.recovery.max(other.recovery),
         }
+    }
+
+    /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
+    pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
+        let (default, until_serving) = (Timeouts::default(), self.until_serving());
+        self.setup.take_if(|it| *it == default.setup());
+        self.command.take_if(|it| *it == default.command());
+        self.warm_up.take_if(|it| *it == until_serving);
+        self.recovery.take_if(|it| *it == until_serving.max(quiesce));
     }
 
     pub(super) fn is_default(&self) -> bool {

@@ -117,7 +117,7 @@ pub struct Description {
     /// Environment variables of the servers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub environment: BTreeMap<String, String>,
-    /// The port for clients. Default: 7000.
+    /// The port for clients. Default: 7000, but with `compose` one that the service publishes or exposes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// Further ports that must be free on remote hosts.
@@ -224,6 +224,7 @@ pub struct MembershipCommands {
     pub leave: Vec<String>,
     /// The size below which the cluster does not shrink. The default is 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = 2))]
     pub min_members: Option<usize>,
 }
 

@@ -30,6 +30,7 @@ pub struct Quorums {
     pub failure_detection: Option<Duration>,
     /// The operations per second that a sweep sends for all settings together, unless it has `--rate`. Default: 144.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = 144))]
     pub rate: Option<u32>,
 }
 

@@ -30,7 +30,8 @@ pub struct NodeRole {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetName")]
     pub(crate) like: Option<String>,
-    /// Whether clients and final reads use these nodes. The default is true, except with `like`.
+    /// Whether clients and final reads use these nodes. The default is true, but other rules apply if any
+    /// role has `like`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) clients: Option<bool>,
     /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.

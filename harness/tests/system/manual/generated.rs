@@ -50,7 +50,8 @@ fn meaning(key: &Value) -> String {
     let description = key["description"].as_str().expect("every key has a doc comment");
     let maximum = key["maximum"].as_u64().filter(|it| (2..=NOTABLE_MAXIMUM).contains(it));
     let range = maximum.map(|it| format!("From {} to {it}.", key["minimum"]));
-    let default = default_of(key).map(|it| format!("Default: `{it}`."));
+    let is_stated = description.to_lowercase().contains("default");
+    let default = default_of(key).filter(|_| !is_stated).map(|it| format!("Default: `{it}`."));
     let sentences = [Some(description.replace("\n\n", " ")), range, default];
     sentences.into_iter().flatten().join(" ").replace('|', "\\|")
 }

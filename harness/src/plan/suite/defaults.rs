@@ -1,0 +1,55 @@
+//! Removes the keys of a parsed suite that only state their default.
+//!
+//! Other code asks whether an optional key is set, for example to require that tombstones were removed. After this
+//! step, it cannot tell a written default from an absent key.
+
+use std::time::Duration;
+
+use super::{ClusterSpec, Suite, store_options};
+use crate::plan::targets::{Capability, DEFAULT_PORT, TargetSpec};
+
+impl Suite {
+    /// Unsets the keys that have their default, unless that depends on the target's capabilities.
+    pub(super) fn unset_defaults(&mut self) {
+        self.expect_recovery.take_if(|it| *it);
+        if let Some(record) = &mut self.record {
+            record.memory_mb.take_if(|it| *it == vm::RecordOptions::default().memory_mb());
+        }
+        self.timeouts.unset_defaults(self.phases.quiesce);
+        self.cluster.unset_store_defaults();
+        self.cluster.target.take_if(|it| *it == TargetSpec::Named(store_options::TARGET.into()));
+        // Otherwise the port may replace an inherited one.
+        if let Some(TargetSpec::Described(target)) = &mut self.cluster.target
+            && target.like.is_none()
+            && target.compose.is_none()
+            && target.roles.iter().all(|it| it.like.is_none())
+        {
+            target.port.take_if(|it| *it == DEFAULT_PORT);
+        }
+    }
+}
+
+impl ClusterSpec {
+    /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
+    pub(super) fn unset_defaults_of_target(&mut self) {
+        let is_default = match self.append_holes {
+            Some(true) => self.supports(Capability::Instrumented),
+            Some(false) => self.supports(Capability::FileOperations),
+            None => false,
+        };
+        self.append_holes.take_if(|_| is_default);
+    }
+
+    fn unset_store_defaults(&mut self) {
+        let limits = store::Limits::default();
+        self.reap_every.take_if(|it| *it == Duration::from_millis(limits.reap_every_ms));
+        self.gossip_every.take_if(|it| *it == Duration::from_millis(limits.gossip_every_ms));
+        self.hint_age.take_if(|it| *it == Duration::from_millis(limits.hint_age_ms));
+        self.hint_bytes.take_if(|it| *it == limits.hint_bytes);
+        self.memtable_bytes.take_if(|it| *it == limits.memtable_bytes);
+        let max_siblings = store::Keyspace::default().siblings_allowed();
+        for keyspace in self.keyspaces.values_mut() {
+            keyspace.max_siblings.take_if(|it| *it == max_siblings);
+        }
+    }
+}
