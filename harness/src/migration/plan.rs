@@ -73,11 +73,23 @@ pub(super) fn migrate_suite(suite: &mut Value) {
     for key in ["workloads", "explore-workloads"] {
         for load in items(suite.get_mut(key)) {
             let workload = load.get_mut("workload").and_then(Value::as_mapping_mut);
-            for options in workload.into_iter().flat_map(Mapping::values_mut) {
+            for (name, options) in workload.into_iter().flatten() {
+                if name == "append" || name == "predicate" {
+                    keep_fixed_shape(options);
+                }
                 rename_value(options.get_mut("checkers"), CHECKERS);
                 rename_value(options.get_mut("model"), MODELS);
             }
         }
+    }
+}
+
+/// Format 1 omitted `varying: false`, which any of the three limits implied, even with its default value.
+fn keep_fixed_shape(options: &mut Value) {
+    if let Value::Mapping(options) = options
+        && ["keys", "writes-per-key", "max-length"].iter().any(|it| options.contains_key(it))
+    {
+        options.entry("varying".into()).or_insert(false.into());
     }
 }
 
@@ -135,8 +147,10 @@ fn rename_value(value: Option<&mut Value>, renames: &Renames) {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
-    use crate::plan::suite::smoke_with;
+    use crate::plan::suite::{Suite, smoke_with};
 
     /// Returns a plan with `faults`, and its text in format 1.
     fn plan_and_former_text(faults: &[&str]) -> (Plan, String) {
@@ -183,6 +197,22 @@ mod tests {
         assert!(has_note(power_loss, "    disk-model: v2\n    silent-power-loss: false\n"));
         assert!(!has_note(power_loss, "    disk-model: v2\n    silent-power-loss: true\n"));
         assert!(!has_note("kill: { at: 0s, lasting: 1s }", ""));
+    }
+
+    #[test]
+    fn transactions_keep_their_shape_and_crash_states_lose_their_model_version() {
+        let suite = "suite: s
+cluster: { nodes: 1, target: postgres }
+workloads: [{ workload: { append: { varying: false } }, clients: 1 }]
+phases: { warm-up: 1s, faults: 2s, recovery: 1s, quiesce: 1s }
+faults: [{ crash-point: { by: power-loss, at: 0s, lasting: 1s } }]";
+        let plan = Plan::resolve(Suite::parse("s.yaml", suite).unwrap(), 1);
+        let mut former = serde_json::to_value(&plan).unwrap();
+        former.as_object_mut().unwrap().remove("format");
+        let options = &mut former["suite"]["workloads"][0]["workload"]["append"];
+        options.as_object_mut().unwrap().remove("varying").unwrap();
+        former["faults"][0]["act"]["crash-point"]["model"] = json!({ "version": "v2" });
+        assert_eq!(Plan::parse("plan.yaml", &former.to_string()).unwrap().suite, plan.suite);
     }
 
     #[test]

@@ -132,9 +132,8 @@ impl Plan {
 
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
-        // The plan states the defaults, because plans of earlier releases lack these keys and had others.
-        let is_external = suite.cluster.supports(targets::Capability::FileOperations);
-        if is_external {
+        // The plan states it, because `crash-points` has another default.
+        if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
         let clients = clients(&suite, Seed(seed));

@@ -46,7 +46,7 @@ impl<'r> Conductor<'r> {
     pub(crate) async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
-        if plan.suite.cluster.settle == Some(true) {
+        if plan.suite.cluster.settles() {
             supervisor.cluster.settle_disks().await?;
         }
         containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;

@@ -54,6 +54,11 @@ impl ClusterSpec {
             || deployment.isolated_reads.is_some()
     }
 
+    /// Whether the files of the first start become durable when the cluster is ready.
+    pub(crate) fn settles(&self) -> bool {
+        self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
+    }
+
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Keyspaces)

@@ -46,7 +46,7 @@ impl Server {
             "a crash state cannot hold the variables that `setup` exports; use --live"
         );
         self.cluster.ready().await?;
-        if self.plan.suite.cluster.settle == Some(true) {
+        if self.plan.suite.cluster.settles() {
             self.mounted()?.settle()?;
             facts.first = self.mounted()?.mark()?;
         }
