@@ -219,7 +219,6 @@ without-default:
   - Description.schism|stop-exit-code
   - Fault.*.at|every|after-operations
   - Fault.command.action|run
-  - Fault.disk.error
   - Fault.impair.how|like
   - Fault.impair|lose-datacentre|partition|port-partition|reconfigure.nodes
   - Fault.partition.primaries-of|shapes
