@@ -32,12 +32,8 @@ impl Suite {
 impl ClusterSpec {
     /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
-        let is_default = match self.append_holes {
-            Some(true) => self.supports(Capability::Instrumented),
-            Some(false) => self.supports(Capability::FileOperations),
-            None => false,
-        };
-        self.append_holes.take_if(|_| is_default);
+        let default = !self.supports(Capability::FileOperations);
+        self.append_holes.take_if(|it| *it == default);
     }
 
     fn unset_store_defaults(&mut self) {
