@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use super::{ClusterSpec, Suite, store_options};
+use super::store_options::{self, Keyspace, Limits};
+use super::{ClusterSpec, Suite};
 use crate::plan::targets::{Capability, DEFAULT_PORT, TargetSpec};
 
 impl Suite {
@@ -37,13 +38,13 @@ impl ClusterSpec {
     }
 
     fn unset_store_defaults(&mut self) {
-        let limits = store::Limits::default();
+        let limits = Limits::default();
         self.reap_every.take_if(|it| *it == Duration::from_millis(limits.reap_every_ms));
         self.gossip_every.take_if(|it| *it == Duration::from_millis(limits.gossip_every_ms));
         self.hint_age.take_if(|it| *it == Duration::from_millis(limits.hint_age_ms));
         self.hint_bytes.take_if(|it| *it == limits.hint_bytes);
         self.memtable_bytes.take_if(|it| *it == limits.memtable_bytes);
-        let max_siblings = store::Keyspace::default().siblings_allowed();
+        let max_siblings = Keyspace::default().siblings_allowed();
         for keyspace in self.keyspaces.values_mut() {
             keyspace.max_siblings.take_if(|it| *it == max_siblings);
         }
