@@ -165,9 +165,9 @@ impl RunDirectory {
     }
 }
 
-/// Reads the file `path`.
+/// Reads the text file `path`, as UTF-8.
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, DirectoryError> {
-    fs::read(path).map_err(|source| refused("read", path, source))
+    decoding::read(path).map_err(|source| refused("read", path, source))
 }
 
 /// Writes `contents` to `path` atomically: readers see the old file or the new one, never a part.

@@ -1,5 +1,7 @@
 //! Detects the format of a text from its first bytes; the file name decides only if they do not.
 
+use decoding::Compression;
+
 use crate::format::options::Format;
 use crate::format::{log, plume};
 
@@ -15,7 +17,7 @@ pub fn recognise(head: &[u8], name: Option<&str>) -> Result<Format, String> {
     if let Some(what) = foreign(head) {
         return refused(what);
     }
-    let text = head.strip_prefix(b"\xef\xbb\xbf").unwrap_or(head).trim_ascii_start();
+    let text = head.trim_ascii_start();
     let extension = name.and_then(|name| name.rsplit_once('.')).map(|(_, extension)| extension);
     let by_name = match extension {
         Some("edn" | "clj") => Format::Edn,
@@ -76,12 +78,13 @@ pub(super) fn title(head: &[u8]) -> usize {
 
 /// Returns what a file is if it cannot be text.
 fn foreign(head: &[u8]) -> Option<&'static str> {
+    let compression = decoding::compression(head);
     Some(match head {
-        [0x1f, 0x8b, ..] => "compressed by gzip twice, unpack it first",
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => "compressed by zstd twice, unpack it first",
+        _ if compression == Compression::Gzip => "compressed by gzip twice, unpack it first",
+        _ if compression == Compression::Zstd => "compressed by zstd twice, unpack it first",
+        _ if compression == Compression::Xz => "compressed by xz, unpack it first",
         [b'P', b'K', 3, 4, ..] => "a zip archive, unpack it first",
         [b'B', b'Z', b'h', b'1'..=b'9', ..] => "compressed by bzip2, unpack it first",
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => "compressed by xz, unpack it first",
         [b'J', b'E', b'P', b'S', b'E', b'N', ..] => {
             "a Jepsen binary store; pass its history.edn instead"
         }

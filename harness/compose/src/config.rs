@@ -34,16 +34,8 @@ pub(crate) fn load(options: &Options) -> Result<Value> {
 
 /// Returns `None` unless the file is Compose's own output. A handwritten file may be JSON too.
 fn read_saved(path: &Path) -> Result<Option<Value>> {
-    let bytes = std::fs::read(path).context("failed to read it")?;
-    // PowerShell redirects output as UTF-16.
-    let text = match bytes.strip_prefix(b"\xff\xfe") {
-        Some(units) => String::from_utf16_lossy(
-            &units.as_chunks().0.iter().map(|it| u16::from_le_bytes(*it)).collect::<Vec<_>>(),
-        ),
-        None => String::from_utf8_lossy(&bytes).into_owned(),
-    };
-    let config: Value =
-        serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default();
+    let bytes = decoding::read(path).context("failed to read it")?;
+    let config: Value = serde_json::from_slice(&bytes).unwrap_or_default();
     let is_resolved =
         |service: &Value| service["networks"].is_object() || service["network_mode"].is_string();
     let is_output = config["name"].is_string()

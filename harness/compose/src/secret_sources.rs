@@ -3,7 +3,6 @@
 //! The output of Compose has the values of env files but not their paths, so those come from the Compose files.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_yaml::Value;
@@ -27,8 +26,8 @@ fn visit(file: &Path, directory: &Path, visited: &mut BTreeSet<PathBuf>) {
         return;
     }
     secrets::add_env_file(&directory.join(".env"));
-    let text = fs::read_to_string(file).unwrap_or_default();
-    for document in serde_yaml::Deserializer::from_str(text.trim_start_matches('\u{feff}')) {
+    let text = decoding::read_text(file).unwrap_or_default();
+    for document in serde_yaml::Deserializer::from_str(&text) {
         let Ok(document) = serde::Deserialize::deserialize(document) else { return };
         search(&document, directory, visited);
     }

@@ -101,7 +101,8 @@ pub(super) fn hash_password(arguments: &HashArguments) -> Result<u8, Failure> {
 
 fn read_password(input: &mut dyn Read) -> Result<Vec<u8>> {
     let mut line = Vec::new();
-    BufReader::new(input.take(2 * PASSWORD_BYTES_MAX as u64)).read_until(b'\n', &mut line)?;
+    BufReader::new(decoding::decode(input).take(2 * PASSWORD_BYTES_MAX as u64))
+        .read_until(b'\n', &mut line)?;
     line.pop_if(|byte| *byte == b'\n');
     line.pop_if(|byte| *byte == b'\r');
     let is_valid = (1..=PASSWORD_BYTES_MAX).contains(&line.len());

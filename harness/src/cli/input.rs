@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use rand::TryRng;
 
-use super::{Failure, compose, print_error, text_file};
+use super::{Failure, compose, print_error};
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::variables::Values;
@@ -15,7 +15,7 @@ use crate::plan::suite::{Embedded, Suite, store_options};
 pub(super) fn suite_text(name: &str) -> Result<String> {
     match Embedded::named(name) {
         Some(embedded) => Ok(embedded.text.to_owned()),
-        None => text_file::read(Path::new(name))
+        None => decoding::read_text(Path::new(name))
             .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
     }
 }
@@ -24,7 +24,7 @@ pub(super) fn suite_text(name: &str) -> Result<String> {
 pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     let shown = path.display().to_string();
     let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
-    let text = match text_file::read(path) {
+    let text = match decoding::read_text(path) {
         Err(_) if Embedded::named(&shown).is_some() => return Err(is_suite()),
         text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
     };
@@ -48,7 +48,7 @@ pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
         return Err(is_plan("run directory"));
     }
     let text = embedded
-        .map_or_else(|| text_file::read(Path::new(name)), Ok)
+        .map_or_else(|| decoding::read_text(Path::new(name)), Ok)
         .with_context(|| {
             let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
             format!(

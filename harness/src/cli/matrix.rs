@@ -12,7 +12,7 @@ use results::sweep::Heading;
 use super::execution::conclude;
 use super::result::Reporter;
 use super::search::SearchOptions;
-use super::{Failure, print_error, say, style, text_file};
+use super::{Failure, print_error, say, style};
 use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
 use crate::trials::sweep::{Cell, Grid, Table, Tally};
 
@@ -116,7 +116,7 @@ fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
         return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
     };
     let name = file.display().to_string();
-    let text = text_file::read(file).with_context(|| format!("failed to read {name}"))?;
+    let text = decoding::read_text(file).with_context(|| format!("failed to read {name}"))?;
     Table::parse(&name, &text)?.compose_predicted()
 }
 

@@ -58,7 +58,6 @@ mod snapshot;
 mod store;
 mod sweep;
 mod targets;
-mod text_file;
 mod time_budget;
 mod up;
 mod variables;

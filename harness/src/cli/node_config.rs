@@ -6,7 +6,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use serde_json::json;
 
-use super::{Failure, text_file};
+use super::Failure;
 
 /// Says which node reads a shared file.
 #[derive(Debug, Default, Args)]
@@ -21,7 +21,7 @@ pub(super) struct NodeIdentity {
 
 impl NodeIdentity {
     pub(super) fn read_config(&self, path: &Path) -> Result<store::Config, Failure> {
-        let text = text_file::read(path)
+        let text = decoding::read_text(path)
             .with_context(|| format!("failed to read {}", path.display()))
             .map_err(Failure::usage)?;
         self.parse(&text)

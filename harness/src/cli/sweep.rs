@@ -15,7 +15,7 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::execution::{Execution, conclude};
 use super::result::{Reporter, ResultOptions};
-use super::{Failure, command_line, print_error, say, style, text_file};
+use super::{Failure, command_line, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
@@ -176,7 +176,7 @@ fn read_file(file: &Path) -> Result<String> {
     let name = file.display().to_string();
     match Embedded::named(&name) {
         Some(suite) if !file.is_file() => Ok(suite.text.to_owned()),
-        _ => text_file::read(file).with_context(|| format!("failed to read {name}")),
+        _ => decoding::read_text(file).with_context(|| format!("failed to read {name}")),
     }
 }
 

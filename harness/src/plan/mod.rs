@@ -40,7 +40,7 @@ use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::script::Line;
 use crate::plan::seed::Seed;
-use crate::plan::suite::{Placement, Suite, SuiteError, without_mark};
+use crate::plan::suite::{Placement, Suite, SuiteError};
 
 /// Every choice of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -153,7 +153,7 @@ impl Plan {
 
     /// Parses and validates `text`. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
-        let text = &*references::resolve(without_mark(text), Plan::BYTES_MAX);
+        let text = &*references::resolve(text, Plan::BYTES_MAX);
         Plan::parse_resolved(name, text).or_else(|error| {
             let migrated = crate::migration::plan::migrate(text).ok_or(error)?;
             let mut plan = Plan::parse_resolved(name, &migrated.text)?;

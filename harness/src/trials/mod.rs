@@ -38,7 +38,7 @@ pub(crate) fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
 
 pub(crate) fn read_plan(path: &Path) -> Result<Plan> {
     let name = path.display().to_string();
-    let text = fs::read_to_string(path).with_context(|| format!("failed to read {name}"))?;
+    let text = decoding::read_text(path).with_context(|| format!("failed to read {name}"))?;
     Ok(Plan::parse(&name, &text)?)
 }
 
@@ -50,6 +50,7 @@ pub(crate) fn home(runs: &Path) -> PathBuf {
 
 /// Reads a JSON file of a run.
 pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Result<T> {
-    let text = fs::read(path).with_context(|| format!("failed to read {}", path.display()))?;
+    let text =
+        decoding::read(path).with_context(|| format!("failed to read {}", path.display()))?;
     serde_json::from_slice(&text).with_context(|| format!("{} is corrupted", path.display()))
 }

@@ -154,7 +154,8 @@ pub fn is_secret_file(path: &Path) -> bool {
 pub fn has_private_key(path: &Path) -> bool {
     let mut head = Vec::new();
     // Whatever copies the file reports that it cannot be read.
-    let _ = File::open(path).and_then(|it| it.take(16 << 10).read_to_end(&mut head));
+    let _ =
+        File::open(path).and_then(|it| decoding::decode(it).take(16 << 10).read_to_end(&mut head));
     String::from_utf8_lossy(&head).contains("PRIVATE KEY-----")
 }
 

@@ -2,7 +2,6 @@
 //!
 //! The harness decides each verdict; this module renders them.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use askama::Template;
@@ -227,7 +226,7 @@ impl GateMetric {
 fn pooled_latencies(rounds: &[PathBuf], step: u32) -> Latencies {
     let texts = rounds
         .iter()
-        .filter_map(|it| fs::read_to_string(it.join(format!("step-{step}.hgrm"))).ok());
+        .filter_map(|it| decoding::read_text(it.join(format!("step-{step}.hgrm"))).ok());
     texts.fold(Latencies::default(), |all, text| {
         [&all, &parse_percentile_distribution(&text)].into_iter().sum()
     })

@@ -1,21 +1,14 @@
 //! Rewrites a plan with the paths of its bundle.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use super::inputs::{Inputs, note};
 use crate::RenderError;
 use crate::directory::refused;
 
-/// As for a plan that is replayed.
-const BYTES_MAX: usize = 64 << 20;
-
 pub(super) fn read_portable(path: &Path, inputs: &mut Inputs) -> Result<String, RenderError> {
-    let mut text = String::new();
-    File::open(path)
-        .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_string(&mut text))
-        .map_err(|error| refused("read", path, error))?;
+    let text = decoding::read_text(path).map_err(|error| refused("read", path, error))?;
     portable(path, &text, inputs)
 }
 
@@ -25,9 +18,9 @@ pub(super) fn portable(
     text: &str,
     inputs: &mut Inputs,
 ) -> Result<String, RenderError> {
-    let text = text.trim_start_matches('\u{feff}');
     let invalid = |error| refused("read", path, io::Error::other(error));
-    let mut plan = yaml::parse_within(text.as_bytes(), BYTES_MAX).map_err(invalid)?;
+    let mut plan =
+        yaml::parse_within(text.as_bytes(), decoding::TEXT_BYTES_MAX).map_err(invalid)?;
     // A plan may hold the values of secrets.
     secrets::insert_references(&mut plan);
     inputs.adopt("", &mut plan);

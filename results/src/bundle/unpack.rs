@@ -5,12 +5,11 @@
 
 use std::cell::Cell;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufReader, Read};
 use std::os::unix::fs::{FileExt, OpenOptionsExt, symlink};
 use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use flate2::bufread::GzDecoder;
 use tar::{Archive, Entry, EntryType};
 
 use super::{Bundle, RECORDED};
@@ -137,9 +136,7 @@ fn top_directory(unpacked: &Path) -> io::Result<PathBuf> {
 
 /// Some browsers decompress a download, so the content decides and not the name.
 fn decompress(path: &Path) -> io::Result<Box<dyn Read>> {
-    let mut file = BufReader::new(File::open(path)?);
-    let is_gzip = file.fill_buf()?.starts_with(b"\x1f\x8b");
-    Ok(if is_gzip { Box::new(GzDecoder::new(file)) } else { Box::new(file) })
+    decoding::decompress(BufReader::new(File::open(path)?))
 }
 
 /// A reader that fails once it has used up its allowance of bytes.

@@ -105,7 +105,7 @@ fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
-    std::fs::read(path).map_err(|error| unusable(path, &error))
+    decoding::read(path).map_err(|error| unusable(path, &error))
 }
 
 pub(crate) fn unusable(path: &Path, why: &dyn Display) -> String {

@@ -20,7 +20,6 @@ pub fn replace_values(
     text: &str,
     replace: &mut dyn FnMut(&str, &str) -> Option<String>,
 ) -> Result<String, Error> {
-    let text = text.trim_start_matches('\u{feff}');
     check_limits(text.as_bytes(), BYTES_MAX).map_err(Error::custom)?;
     let mut result = String::new();
     let mut copied = 0;

@@ -4,17 +4,14 @@
 //! bytes -gzip, zstd-> bytes -UTF-16-> UTF-8 -carriage returns alone-> text
 //! ```
 //!
-//! The first bytes show which steps are needed. Each step is a reader around the previous one, so
-//! memory does not grow with the file, and a plain file needs no step. A truncated compressed file
-//! yields the text up to where its bytes end.
+//! Each step is a reader around the previous one, so memory does not grow with the file, and no step
+//! copies a plain file. A truncated compressed file yields the text up to where its bytes end.
 
 use std::cell::Cell;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::rc::Rc;
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
-use encoding_rs_io::DecodeReaderBytesBuilder;
-use flate2::read::MultiGzDecoder;
+use decoding::Compression;
 
 /// How many of the first bytes are examined.
 const HEAD: usize = 1 << 16;
@@ -34,8 +31,13 @@ impl<'r> Input<'r> {
         let mut input =
             Input { head: Vec::new(), rest: Box::new(reader), is_cut: Rc::new(Cell::new(false)) };
         input.look()?;
-        input.unpack()?;
-        input.decode()?;
+        if matches!(decoding::compression(&input.head), Compression::Gzip | Compression::Zstd) {
+            let is_cut = input.cut();
+            input.through(|whole| {
+                Ok(Box::new(UpToCut { reader: decoding::decompress(whole)?, is_cut }))
+            })?;
+        }
+        input.through(|whole| Ok(Box::new(decoding::decode(whole))))?;
         if input.head.contains(&b'\r') && !input.head.contains(&b'\n') {
             input.through(|whole| Ok(Box::new(LineFeeds(whole))))?;
         }
@@ -53,35 +55,6 @@ impl<'r> Input<'r> {
         Rc::clone(&self.is_cut)
     }
 
-    fn unpack(&mut self) -> io::Result<()> {
-        let is_cut = self.cut();
-        match self.head[..] {
-            [0x1f, 0x8b, ..] => self.through(|whole| {
-                let reader = MultiGzDecoder::new(whole);
-                Ok(Box::new(UpToCut { reader, is_cut }))
-            }),
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => self.through(|whole| {
-                let reader = zstd::stream::read::Decoder::new(whole)?;
-                Ok(Box::new(UpToCut { reader, is_cut }))
-            }),
-            _ => Ok(()),
-        }
-    }
-
-    fn decode(&mut self) -> io::Result<()> {
-        if let Some(encoding) = utf_16(&self.head) {
-            self.through(|whole| {
-                let decoder = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).build(whole);
-                Ok(Box::new(decoder))
-            })?;
-        }
-        if self.head.starts_with(b"\xef\xbb\xbf") {
-            // The byte order mark that some editors write; it has no meaning in UTF-8.
-            self.head.drain(..3);
-        }
-        Ok(())
-    }
-
     /// Wraps the whole input in another reader, and examines the first bytes of its output.
     fn through(
         &mut self,
@@ -95,15 +68,6 @@ impl<'r> Input<'r> {
 
     fn look(&mut self) -> io::Result<()> {
         self.rest.by_ref().take(HEAD as u64).read_to_end(&mut self.head).map(|_| ())
-    }
-}
-
-/// Detects UTF-16 by its byte order mark, or by the zero bytes beside its first characters.
-fn utf_16(head: &[u8]) -> Option<&'static Encoding> {
-    match head {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, 1..=0x7f, 0, ..] => Some(UTF_16LE),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, 1..=0x7f, ..] => Some(UTF_16BE),
-        _ => None,
     }
 }
 

@@ -68,7 +68,7 @@ impl SavedState {
     /// Reads the description in `directory`.
     pub fn read(directory: &Path) -> Result<SavedState> {
         let read = || {
-            let file = File::open(directory.join(FILE))?.take(FILE_BYTES_MAX);
+            let file = decoding::decode(File::open(directory.join(FILE))?).take(FILE_BYTES_MAX);
             let saved: SavedState = serde_json::from_reader(BufReader::new(file))?;
             ensure!(
                 saved.version <= BUNDLED_VERSION,

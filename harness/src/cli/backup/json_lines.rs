@@ -5,8 +5,6 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use anyhow::{Context, Result};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use encoding_rs::{UTF_16BE, UTF_16LE};
-use encoding_rs_io::DecodeReaderBytesBuilder;
 use serde::{Deserialize, Serialize};
 use store::backup::BackupError;
 
@@ -101,22 +99,17 @@ pub(super) fn read(
     Ok(keys)
 }
 
-/// Converts UTF-16 to UTF-8, and leaves other bytes as they are.
+/// Returns the text of a file, unless that is an archive or is compressed.
 fn decode(input: impl Read) -> Result<impl BufRead> {
     let mut input = BufReader::new(input);
-    let encoding = match input.fill_buf()? {
-        head if head.starts_with(b"schbak\0") => {
-            return Err(refused("the file is an archive: use `schism store restore`"));
-        }
-        [0x1f, 0x8b, ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] => {
-            return Err(refused("the file is compressed: decompress it first"));
-        }
-        [0, _, ..] => Some(UTF_16BE),
-        [_, 0, ..] => Some(UTF_16LE),
-        _ => None,
-    };
-    let mut decoder = DecodeReaderBytesBuilder::new();
-    Ok(BufReader::new(decoder.encoding(encoding).utf8_passthru(true).build(input)))
+    let head = input.fill_buf()?;
+    if head.starts_with(b"schbak\0") {
+        return Err(refused("the file is an archive: use `schism store restore`"));
+    }
+    if decoding::compression(head) != decoding::Compression::No {
+        return Err(refused("the file is compressed: decompress it first"));
+    }
+    Ok(BufReader::new(decoding::decode(input)))
 }
 
 fn parse(line: &[u8]) -> Result<Option<Parsed>> {
@@ -125,8 +118,7 @@ fn parse(line: &[u8]) -> Result<Option<Parsed>> {
     }
     let line =
         str::from_utf8(line).map_err(|_| refused("it is not UTF-8: save it in that encoding"))?;
-    // Concatenated files have a byte order mark at the start of each.
-    let line = line.trim_start_matches('\u{feff}').trim();
+    let line = line.trim();
     if line.is_empty() {
         return Ok(None);
     }

@@ -10,7 +10,7 @@ use clap::Args;
 use crate::cli::result::{ResultOptions, conclusion_code};
 use crate::cli::withhold::protect_results;
 use crate::cli::{
-    Failure, command_name, default_runs, github, print_error, text_file, without_repeated_causes,
+    Failure, command_name, default_runs, github, print_error, without_repeated_causes,
 };
 use crate::trials::batch::{Record, claim, fail_if_not_checked, records};
 use crate::trials::explore::Parts;
@@ -113,6 +113,6 @@ fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
 
 fn read(file: &Path) -> Result<Record> {
     let parsed =
-        || Record::parse(&text_file::decode(std::fs::read(file)?)?, file.parent().unwrap_or(file));
+        || Record::parse(&String::from_utf8(decoding::read(file)?)?, file.parent().unwrap_or(file));
     parsed().with_context(|| format!("failed to read {}", file.display()))
 }

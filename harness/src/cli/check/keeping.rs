@@ -36,7 +36,7 @@ pub(super) fn certify(
 /// Verifies the certificate at `path`. Returns the promise, and the verdict that it proves for `history`.
 pub(super) fn verified(history: &History, path: &Path) -> Result<(Property, Verdict)> {
     let name = path.display();
-    let text = std::fs::read(path).with_context(|| format!("failed to read {name}"))?;
+    let text = decoding::read(path).with_context(|| format!("failed to read {name}"))?;
     let certificate: Certificate = serde_json::from_slice(&text)
         .with_context(|| format!("failed to read {name} as a certificate"))?;
     let verdict = verify(history, &certificate)

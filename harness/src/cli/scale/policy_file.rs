@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use serde::Deserialize;
 
-use crate::cli::{Failure, text_file};
+use crate::cli::Failure;
 use crate::plan::scale::Policy;
 use crate::plan::suite::{SuiteError, ValidationError, steps};
 use crate::plan::targets::Description;
@@ -41,7 +41,7 @@ fn directory() -> PathBuf {
 impl PolicyFile {
     /// Reads and validates a policy file.
     pub(super) fn read(path: &Path) -> Result<PolicyFile, Failure> {
-        let text = text_file::read(path);
+        let text = decoding::read_text(path);
         let text = text.with_context(|| format!("failed to read {}", path.display()));
         let text = text.map_err(Failure::usage)?;
         PolicyFile::parse(&path.display().to_string(), &text).map_err(Failure::usage)

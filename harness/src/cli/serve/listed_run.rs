@@ -1,7 +1,7 @@
 //! Reads what the list shows of one run, from whichever of its files are there and intact.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirEntry};
+use std::fs::DirEntry;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -100,16 +100,13 @@ fn planned(directory: &Path, name: &str, files: &Files) -> ListedRun {
 
 /// Reads a plan as plain values, so that one of any release can be read.
 pub(super) fn plan(path: &Path) -> Option<Value> {
-    yaml::parse_within(
-        crate::cli::text_file::read(path).ok()?.as_bytes(),
-        crate::plan::Plan::BYTES_MAX,
-    )
-    .ok()
+    yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), crate::plan::Plan::BYTES_MAX)
+        .ok()
 }
 
 /// Reads a JSON file. The error is a note for the list.
 fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
-    let bytes = fs::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
+    let bytes = decoding::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {
         let what = if error.is_data() { "has an unknown format" } else { "is corrupted" };
         format!("{file} {what}: {error}")

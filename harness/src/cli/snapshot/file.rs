@@ -6,8 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use results::Snapshot;
 
-use crate::cli::text_file;
-
 pub(super) struct SnapshotFile {
     pub(super) name: String,
     /// Absolute, because a replay may change the working directory.
@@ -21,7 +19,7 @@ impl SnapshotFile {
     pub(super) fn open(path: &Path) -> Result<SnapshotFile> {
         let name = path.display().to_string();
         ensure!(!path.exists() || path.is_file(), "the snapshot {name} is not a regular file");
-        let text = match text_file::read(path) {
+        let text = match decoding::read_text(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             text => Some(text.with_context(|| format!("failed to read the snapshot {name}"))?),
         };

@@ -69,7 +69,6 @@ pub use hosts::{Host, Via};
 pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
-pub(crate) use parse::without_mark;
 pub use placement::Placement;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};

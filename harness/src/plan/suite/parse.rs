@@ -6,11 +6,6 @@ use super::{Suite, SuiteError, ValidationError, known_failures, validate};
 use crate::plan::fault::FaultOptions;
 use crate::plan::references;
 
-/// Returns `text` without the byte order mark that some editors put before it.
-pub(crate) fn without_mark(text: &str) -> &str {
-    text.strip_prefix('\u{feff}').unwrap_or(text)
-}
-
 impl Suite {
     /// Parses and validates `text`. `name` is the file name shown in errors. Variables are replaced by their
     /// defaults, so the result has none.
@@ -38,7 +33,7 @@ impl Suite {
         values: &Values,
         validate: fn(&Suite) -> Result<(), ValidationError>,
     ) -> Result<Suite, SuiteError> {
-        let text = references::resolve(without_mark(text), yaml::BYTES_MAX);
+        let text = references::resolve(text, yaml::BYTES_MAX);
         let text = &*variables::expand(name, &text, values)?;
         let mut suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;

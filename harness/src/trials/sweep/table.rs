@@ -14,7 +14,6 @@ use super::grid::{Cell, Grid, heading};
 use super::prediction::{self, Prediction};
 use crate::plan::suite::{
     ClusterSpec, Load, Step, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
-    without_mark,
 };
 
 /// Configurations and faults, in the order in which the user gave them.
@@ -55,7 +54,6 @@ impl Table {
 
     /// Parses `text`. `name` is the file name shown in errors.
     pub(crate) fn parse(name: &str, text: &str) -> Result<Table, SuiteError> {
-        let text = without_mark(text);
         let table: Table = yaml::parse(text).map_err(|it| SuiteError::syntax(name, text, &it))?;
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use decoding::Compression;
 use nix::libc::S_IFDIR;
 
 use super::memory_file;
@@ -109,10 +110,10 @@ fn add_module(
 
 /// Returns `bytes` unchanged unless they are compressed.
 pub(super) fn decompress(bytes: Vec<u8>) -> Result<Vec<u8>> {
-    let program = match bytes[..] {
-        [0xfd, b'7', b'z', ..] => "xz",
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => "zstd",
-        [0x1f, 0x8b, ..] => "gzip",
+    let program = match decoding::compression(&bytes) {
+        Compression::Xz => "xz",
+        Compression::Zstd => "zstd",
+        Compression::Gzip => "gzip",
         _ => return Ok(bytes),
     };
     let output = Command::new(program).arg("-dc").stdin(memory_file(&bytes)?).output();

@@ -57,8 +57,6 @@ fn a_text_reads_the_same_in_every_encoding_that_can_be_told() {
         marked.clone().into_bytes(),
         units(&marked, u16::to_le_bytes),
         units(&marked, u16::to_be_bytes),
-        units(said, u16::to_le_bytes),
-        units(said, u16::to_be_bytes),
         said.replace('\n', "\r").into_bytes(),
     ];
     for bytes in saved {

@@ -3,8 +3,8 @@
 use anyhow::{Result, bail};
 use store::Level;
 
+use crate::plan::suite::Suite;
 use crate::plan::suite::variables::{self, Values};
-use crate::plan::suite::{Suite, without_mark};
 use crate::plan::targets::{Capability, Quorums};
 
 /// The bundled store, a ready-made target, or the cluster of a suite.
@@ -42,7 +42,7 @@ impl Subject {
     }
 
     pub(crate) fn suite(file: &str, text: &str) -> Subject {
-        Subject { name: file.to_owned(), text: without_mark(text).to_owned(), is_suite: true }
+        Subject { name: file.to_owned(), text: text.to_owned(), is_suite: true }
     }
 
     pub(super) fn variables(&self) -> Result<Values> {

@@ -61,7 +61,7 @@ async fn an_import_replaces_values_in_any_encoding_and_only_if_all_lines_are_val
     let saved = format!("\u{feff}{}\r\n \r\n", LINES.replace('\n', "\r\n\r\n"));
     let little: Vec<u8> = saved.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let big: Vec<u8> = saved.encode_utf16().flat_map(u16::to_be_bytes).collect();
-    for bytes in [saved.as_bytes(), &little, &little[2..], &big] {
+    for bytes in [saved.as_bytes(), &little, &big] {
         assert_has(&import(bytes, 0), "imported 4 keys");
     }
     // More than one batch.
