@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Result, anyhow};
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
+use walkdir::{DirEntry, WalkDir};
 
 use super::{Failure, print_error, say};
 use crate::trials::explore::State;
@@ -35,22 +36,30 @@ pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
     say(&coverage.text()).map(|()| 0)
 }
 
-fn add(directory: &Path, coverage: &mut Coverage) -> Result<()> {
+fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
+    if add_run(root, coverage)? {
+        return Ok(());
+    }
+    let skip = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
+    // Links such as `latest` would count a run twice.
+    let is_searched = |it: &DirEntry| {
+        it.file_type().is_dir()
+            && matches!(add_run(it.path(), coverage).inspect_err(skip), Ok(false))
+    };
+    let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(is_searched);
+    walk.filter_map(Result::err).for_each(|error| skip(&error.into()));
+    Ok(())
+}
+
+/// Adds the marks of a run or an exploration. Returns whether `directory` is one.
+fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
     let summary = RunDirectory::open(directory)?.summary();
     if directory.join(State::FILE).is_file() {
         coverage.merge(State::load(directory)?.results.coverage);
     } else if summary.is_file() {
         coverage.merge(Coverage::of(&read::<Summary>(&summary)?.marks));
     } else {
-        let entries = directory
-            .read_dir()
-            .with_context(|| format!("failed to read {}", directory.display()))?;
-        // Links such as `latest` would count a run twice.
-        for entry in entries.flatten().filter(|it| it.file_type().is_ok_and(|kind| kind.is_dir())) {
-            if let Err(error) = add(&entry.path(), coverage) {
-                print_error(&format!("skipped: {error:#}"));
-            }
-        }
+        return Ok(false);
     }
-    Ok(())
+    Ok(true)
 }

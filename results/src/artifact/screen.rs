@@ -1,12 +1,13 @@
 //! Finds the secrets in the files of one run.
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use serde_yaml::Value;
+use walkdir::WalkDir;
 
 use super::inventory::Inventory;
-use super::layout::{entries, is_evidence, is_masked, parts};
+use super::layout::{is_evidence, is_masked, parts};
 use crate::events::working_directory;
 
 /// Finds the secrets of a run in its files.
@@ -21,7 +22,7 @@ impl Screen {
         let directory = working_directory(run).filter(|it| it.is_dir()).unwrap_or_default();
         secrets::add_env_file(&directory.join(".env"));
         register_secrets(
-            &fs::read_to_string(run.join("plan.yaml")).unwrap_or_default(),
+            &decoding::read_text(run.join("plan.yaml")).unwrap_or_default(),
             &directory,
         );
         Ok(Screen { run: run.to_owned(), inventory: Inventory::load(run)? })
@@ -78,15 +79,20 @@ fn search(path: &Path) -> io::Result<Option<String>> {
     if !path.is_dir() {
         return secrets::find_in_file(path);
     }
-    for entry in path.read_dir()? {
+    for entry in WalkDir::new(path).min_depth(1).sort_by_file_name() {
         let entry = entry?;
         let target = entry.path().read_link().unwrap_or_default();
         let names = format!("{}\n{}", entry.file_name().display(), target.display());
         if let Some(secret) = secrets::find(&names) {
             return Ok(Some(secret));
         }
+        if entry.file_type().is_file()
+            && let Some(secret) = secrets::find_in_file(entry.path())?
+        {
+            return Ok(Some(secret));
+        }
     }
-    entries(path)?.iter().find_map(|it| search(it).transpose()).transpose()
+    Ok(None)
 }
 
 /// Masks the logs of a run, and records which other files hold secrets.

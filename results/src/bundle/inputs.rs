@@ -4,11 +4,11 @@
 //! that they mention. Hidden files and directories are packed only on request, because they often hold credentials.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use secrets::is_secret_file;
 use serde_yaml::Value;
+use walkdir::WalkDir;
 
 use super::file_kind::{
     extension, is_binary, is_hidden, is_program, is_source, normalize, starts_with,
@@ -253,36 +253,50 @@ impl Inputs {
 
     /// Adds a file with the sources that it mentions, or a directory without its hidden entries and links to elsewhere.
     fn add(&mut self, path: &Path) {
-        let path = normalize(path);
-        for entry in path.read_dir().into_iter().flatten().flatten() {
-            let (name, entry) = (PathBuf::from(entry.file_name()), entry.path());
-            let is_own_file =
-                || entry.canonicalize().is_ok_and(|it| it.starts_with(&self.root) && it.is_file());
-            if is_hidden(&name) || entry.is_symlink() && !is_own_file() {
-                note(
-                    &mut self.warnings,
-                    format!("{} is left out; if it is needed, use --include", entry.display()),
-                );
-            } else if !name.ends_with("__pycache__") {
-                self.add(&entry);
+        let mut walk = WalkDir::new(normalize(path)).into_iter();
+        while let Some(entry) = walk.next() {
+            let Ok(entry) = entry else { continue };
+            if entry.depth() == 0 || self.accepts(entry.path()) {
+                self.add_entry(entry.path());
+            } else if entry.file_type().is_dir() {
+                walk.skip_current_dir();
             }
         }
+    }
+
+    /// Whether an entry of a directory is added with it. Warns about one that the user might miss.
+    fn accepts(&mut self, entry: &Path) -> bool {
+        let is_own_file =
+            || entry.canonicalize().is_ok_and(|it| it.starts_with(&self.root) && it.is_file());
+        if is_hidden(Path::new(entry.file_name().unwrap_or_default()))
+            || entry.is_symlink() && !is_own_file()
+        {
+            note(
+                &mut self.warnings,
+                format!("{} is left out; if it is needed, use --include", entry.display()),
+            );
+            return false;
+        }
+        !entry.ends_with("__pycache__")
+    }
+
+    fn add_entry(&mut self, path: &Path) {
         if path.read_dir().is_ok_and(|mut it| it.next().is_none()) {
             note(&mut self.warnings, format!("the empty directory {} is left out", path.display()));
         }
         let is_declared_secret = path.canonicalize().is_ok_and(|it| self.secrets.contains(&it));
         if path.is_file()
-            && (is_declared_secret || is_secret_file(&path))
-            && !self.included.contains(&path)
+            && (is_declared_secret || is_secret_file(path))
+            && !self.included.contains(&path.to_owned())
         {
-            let name = self.place(&path).display().to_string();
+            let name = self.place(path).display().to_string();
             note(
                 &mut self.warnings,
                 format!("{name} looks like a secret and is left out; if it is none, use --include"),
             );
             note(&mut self.requirements, format!("the file {name}"));
-        } else if path.is_file() && self.files.insert(self.place(&path), path.clone()).is_none() {
-            self.add_dependencies(&path);
+        } else if path.is_file() && self.files.insert(self.place(path), path.to_owned()).is_none() {
+            self.add_dependencies(path);
         }
     }
 
@@ -294,7 +308,7 @@ impl Inputs {
         if !is_source(file) && !starts_with(file, b"#!") {
             return;
         }
-        for line in String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).lines() {
+        for line in String::from_utf8_lossy(&decoding::read(file).unwrap_or_default()).lines() {
             let is_import = ["import", "require", "mod "].iter().any(|it| line.contains(it));
             for word in line.split(|it: char| !it.is_alphanumeric() && !"._-/".contains(it)) {
                 // A script's path to its neighbour often follows a variable.

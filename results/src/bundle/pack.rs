@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use flate2::write::GzEncoder;
 use tar::{EntryType, Header};
+use walkdir::WalkDir;
 
 use super::withholding::is_masked;
 use super::{Bundle, Content};
@@ -67,6 +68,16 @@ impl Packer<'_> {
 
     /// Appends a file or tree with its links, holes and empty directories. Returns the size of its files.
     fn append_data(&mut self, name: &Path, source: &Path) -> io::Result<u64> {
+        let mut bytes = 0;
+        for entry in WalkDir::new(source).follow_root_links(false).sort_by_file_name() {
+            let entry = entry?;
+            let name: PathBuf = name.iter().chain(entry.relative_path()).collect();
+            bytes += self.append_entry(&name, entry.path())?;
+        }
+        Ok(bytes)
+    }
+
+    fn append_entry(&mut self, name: &Path, source: &Path) -> io::Result<u64> {
         let metadata = source.symlink_metadata()?;
         if let Some(first) = self.inodes.get(&metadata.ino()).filter(|_| metadata.nlink() > 1) {
             let mut header = self.header(EntryType::Link);
@@ -76,12 +87,7 @@ impl Packer<'_> {
         if metadata.is_file() {
             self.inodes.insert(metadata.ino(), name.to_owned());
         }
-        if !metadata.is_dir() {
-            return Ok(metadata.len());
-        }
-        let mut entries = source.read_dir()?.collect::<io::Result<Vec<_>>>()?;
-        entries.sort_by_key(fs::DirEntry::file_name);
-        entries.iter().map(|it| self.append_data(&name.join(it.file_name()), &it.path())).sum()
+        Ok(if metadata.is_dir() { 0 } else { metadata.len() })
     }
 
     fn header(&self, kind: EntryType) -> Header {

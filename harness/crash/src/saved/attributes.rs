@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use rustix::fs::{XattrFlags, getxattr, listxattr, setxattr};
 use serde::{Deserialize, Serialize};
+use walkdir::WalkDir;
 
 /// The limit of Linux on a value, and on the list of names.
 const XATTR_BYTES_MAX: usize = 1 << 16;
@@ -27,7 +28,7 @@ struct Metadata {
 impl Attributes {
     pub(super) fn read(root: &Path) -> io::Result<Attributes> {
         let mut files = BTreeMap::new();
-        visit(root, ".", &mut |path, name| {
+        visit(root, &mut |path, name| {
             let metadata = path.metadata()?;
             let mode = metadata.permissions().mode() & 0o1777;
             let modified = metadata.modified()?;
@@ -38,7 +39,7 @@ impl Attributes {
     }
 
     pub(super) fn restore(&self, root: &Path) -> io::Result<()> {
-        visit(root, ".", &mut |path, name| {
+        visit(root, &mut |path, name| {
             let Some(metadata) = self.0.get(name) else { return Ok(()) };
             for (key, value) in &metadata.xattrs {
                 setxattr(path, key.as_str(), value, XattrFlags::empty())?;
@@ -49,20 +50,16 @@ impl Attributes {
     }
 }
 
-/// Calls `action` for each file and directory, but not for links.
-fn visit(
-    path: &Path,
-    name: &str,
-    action: &mut dyn FnMut(&Path, &str) -> io::Result<()>,
-) -> io::Result<()> {
-    let kind = path.symlink_metadata()?.file_type();
-    if kind.is_dir() {
-        for entry in path.read_dir()? {
-            let entry = entry?;
-            visit(&entry.path(), &format!("{name}/{}", entry.file_name().display()), action)?;
+/// Calls `action` for each file and directory with a name such as `./a`, contents first, but not for links.
+fn visit(root: &Path, action: &mut dyn FnMut(&Path, &str) -> io::Result<()>) -> io::Result<()> {
+    for entry in WalkDir::new(root).follow_root_links(false).contents_first(true) {
+        let entry = entry?;
+        if entry.file_type().is_dir() || entry.file_type().is_file() {
+            let name: PathBuf = Path::new(".").iter().chain(entry.relative_path()).collect();
+            action(entry.path(), &name.to_string_lossy())?;
         }
     }
-    if kind.is_dir() || kind.is_file() { action(path, name) } else { Ok(()) }
+    Ok(())
 }
 
 /// Reads those that any user may set.

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use results::RunDirectory;
+use walkdir::{DirEntry, WalkDir};
 
 use crate::cli::Failure;
 use crate::cli::reproduction::{Reproduction, Unpack};
@@ -108,7 +109,7 @@ fn of_jepsen(path: &Path) -> Option<PathBuf> {
 }
 
 fn none(path: &Path) -> Result<Source> {
-    let runs = runs_inside(path, DEPTH);
+    let runs = runs_inside(path);
     let name = path.display();
     match &runs[..] {
         [] => bail!("{name} is not a run directory: it has no history"),
@@ -122,21 +123,18 @@ fn none(path: &Path) -> Result<Source> {
     }
 }
 
-/// Returns the run directories inside `path`, sorted, down to this depth.
-fn runs_inside(path: &Path, depth: usize) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+/// Returns the run directories inside `path`, sorted, down to [`DEPTH`].
+fn runs_inside(path: &Path) -> Vec<PathBuf> {
+    let walk = WalkDir::new(path).min_depth(1).max_depth(DEPTH).sort_by_file_name();
     // Links, such as `latest`, lead to runs that are found anyway.
-    let is_directory =
-        |entry: &std::fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
-    let mut directories: Vec<PathBuf> =
-        entries.filter(is_directory).map(|entry| entry.path()).collect();
-    directories.sort();
+    let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
     let mut runs = Vec::new();
-    for directory in directories {
-        match Source::in_directory(&directory) {
-            Ok(Some(_)) => runs.push(directory),
-            _ if depth > 1 => runs.extend(runs_inside(&directory, depth - 1)),
-            _ => {}
+    while let Some(entry) = walk.next() {
+        if let Ok(directory) = entry.map(DirEntry::into_path)
+            && matches!(Source::in_directory(&directory), Ok(Some(_)))
+        {
+            runs.push(directory);
+            walk.skip_current_dir();
         }
     }
     runs

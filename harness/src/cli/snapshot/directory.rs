@@ -14,6 +14,7 @@ use anyhow::{Context, anyhow};
 use checker::Verdict;
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
+use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
 use super::{Collected, Origin, SnapshotOptions};
@@ -195,14 +196,22 @@ fn has_extension(path: &Path, extensions: &[&str]) -> bool {
 
 /// Returns the paths at or below `path` that are leaves, in order. Hidden files are skipped.
 fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<PathBuf>, Failure> {
-    if is_leaf(path) {
-        return Ok(vec![path.to_owned()]);
+    let is_hidden =
+        |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
+    let mut leaves = Vec::new();
+    let mut is_searched = |it: &Path| {
+        let is_visible = it == path || !is_hidden(it) && !is_cycle(it);
+        leaves.extend((is_visible && is_leaf(it)).then(|| it.to_owned()));
+        is_visible && !is_leaf(it)
+    };
+    let walk = WalkDir::new(path).follow_links(true).into_iter();
+    let errors: Vec<_> =
+        walk.filter_entry(|it| is_searched(it.path())).filter_map(Result::err).collect();
+    // Cycles and dangling links arrive as errors.
+    match errors.into_iter().find(|it| it.path().is_none_or(&mut is_searched)) {
+        Some(error) => Err(Failure::usage(
+            anyhow::Error::new(error).context(format!("failed to read {}", path.display())),
+        )),
+        None => Ok(leaves.into_iter().sorted().collect()),
     }
-    let entries = fs::read_dir(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let entries = entries
-        .with_context(|| format!("failed to read {}", path.display()))
-        .map_err(Failure::usage)?;
-    let visible = entries.iter().filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
-    let paths = visible.map(fs::DirEntry::path).filter(|it| !is_cycle(it)).sorted();
-    paths.map(|it| files_below(&it, is_leaf)).flatten_ok().collect()
 }

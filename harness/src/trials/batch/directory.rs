@@ -14,9 +14,9 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use itertools::Itertools as _;
 use results::batch::Report;
 use results::bench::Bench;
+use walkdir::{DirEntry, WalkDir};
 
 use super::call::Ending;
 use super::record::Record;
@@ -65,7 +65,8 @@ pub(crate) fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
 
 /// Whether the record in `directory` is of a command that tested nothing, so that the corrected one may replace it.
 fn holds_only_wrong_usage(directory: &Path) -> bool {
-    let text = fs::read_to_string(directory.join(Record::FILE)).unwrap_or_default();
+    let text = decoding::read(directory.join(Record::FILE)).unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
     Record::parse(&text, directory).is_ok_and(|Record { merged, calls, .. }| {
         !merged && calls.iter().all(|it| it.ending == Ending::WrongUsage && it.runs.is_empty())
     })
@@ -77,29 +78,49 @@ pub(crate) fn records(path: &Path) -> Result<Vec<PathBuf>> {
     if path.is_file() {
         return Ok(vec![path.to_owned()]);
     }
-    let mut found = Vec::new();
-    search(path, &mut BTreeSet::new(), &mut found)?;
-    Ok(found)
+    search(path)
 }
 
-/// Adds the records in and below `directory` to `found`, unless another link has led to it before.
-fn search(directory: &Path, seen: &mut BTreeSet<PathBuf>, found: &mut Vec<PathBuf>) -> Result<()> {
-    let failed = || format!("failed to read {}", directory.display());
-    let has = |name: &str| directory.join(name).exists();
-    let is_run = (has("plan.yaml") || crash::SavedState::is_in(directory)) && !has(Record::FILE);
-    if is_run || !seen.insert(directory.canonicalize().with_context(failed)?) {
-        return Ok(());
+/// Returns the records in and below `root`, each once, even if several links lead to it.
+fn search(root: &Path) -> Result<Vec<PathBuf>> {
+    let has = |directory: &Path, name: &str| directory.join(name).exists();
+    let mut seen = BTreeSet::new();
+    let is_searched = |entry: &DirEntry| {
+        let path = entry.path();
+        let is_run = || {
+            (has(path, "plan.yaml") || crash::SavedState::is_in(path)) && !has(path, Record::FILE)
+        };
+        // The files of nodes may be many, and belong to other users.
+        let is_of_nodes = path.ends_with("nodes")
+            && path.parent().is_some_and(|it| has(it, "plan.yaml") || has(it, Bench::FILE));
+        path.is_dir()
+            && !is_run()
+            && !is_of_nodes
+            && path.canonicalize().is_ok_and(|it| seen.insert(it))
+    };
+    let mut found = Vec::new();
+    for entry in WalkDir::new(root)
+        .follow_links(true)
+        .sort_by_file_name()
+        .into_iter()
+        .filter_entry(is_searched)
+    {
+        let path = match entry {
+            Ok(entry) => entry.into_path(),
+            // A cycle, or a dangling link.
+            Err(error)
+                if error.loop_ancestor().is_some()
+                    || error.path().is_some_and(|it| it != root && !it.is_dir()) =>
+            {
+                continue;
+            }
+            Err(error) => {
+                return Err(error).with_context(|| format!("failed to read {}", root.display()));
+            }
+        };
+        if has(&path, Record::FILE) || has(&path, Report::JUNIT) && has(&path, Report::MARKDOWN) {
+            found.push(path.join(Record::FILE));
+        }
     }
-    if has(Record::FILE) || has(Report::JUNIT) && has(Report::MARKDOWN) {
-        found.push(directory.join(Record::FILE));
-    }
-    let entries = fs::read_dir(directory).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let paths = entries.with_context(failed)?.into_iter().map(|entry| entry.path());
-    // The files of nodes may be many, and belong to other users.
-    let is_of_nodes =
-        |path: &Path| path.ends_with("nodes") && (has("plan.yaml") || has(Bench::FILE));
-    paths
-        .filter(|path| path.is_dir() && !is_of_nodes(path))
-        .sorted()
-        .try_for_each(|below| search(&below, seen, found))
+    Ok(found)
 }

@@ -1,7 +1,6 @@
 //! One side of a comparison: its runs, read from their directories.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -9,6 +8,7 @@ use checker::{Finding, Verdict};
 use results::bench::Bench;
 use results::{RunDirectory, RunInfo, Summary};
 use serde::de::DeserializeOwned;
+use walkdir::{DirEntry, WalkDir};
 
 use super::figure::{Figure, figures, is_open_loop, of_steps};
 use crate::trials::read;
@@ -93,9 +93,18 @@ pub(crate) fn read_benchmarks(path: &Path) -> Result<Vec<(PathBuf, Bench)>> {
 
 fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
     let path = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
+    // Links such as `latest` are not followed.
+    let walk = WalkDir::new(path).max_depth(DEPTH).sort_by_file_name();
+    let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
     let mut directories = Vec::new();
-    find_runs(&path, DEPTH, &mut directories);
-    directories.sort();
+    while let Some(entry) = walk.next() {
+        if let Ok(path) = entry.map(DirEntry::into_path)
+            && ["summary.json", Bench::FILE].iter().any(|file| path.join(file).is_file())
+        {
+            directories.push(path);
+            walk.skip_current_dir();
+        }
+    }
     Ok(directories)
 }
 
@@ -151,18 +160,4 @@ fn broken(findings: &[Finding]) -> BTreeSet<PropertyName> {
         None => finding.checker.clone(),
     });
     named.collect()
-}
-
-/// Adds the run directories at `path` and below it. Links such as `latest` are not followed.
-fn find_runs(path: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-    if ["summary.json", Bench::FILE].iter().any(|file| path.join(file).is_file()) {
-        found.push(path.to_owned());
-        return;
-    }
-    let Some(depth) = depth.checked_sub(1) else { return };
-    for entry in fs::read_dir(path).into_iter().flatten().flatten() {
-        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            find_runs(&entry.path(), depth, found);
-        }
-    }
 }

@@ -1,12 +1,13 @@
 //! Sends the run directory to the host. Logs are sent as they grow, so that they survive a failure of the guest.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use nix::libc::{S_IFDIR, S_IFLNK, S_IFREG};
 use rustix::fs::{SeekFrom, seek};
+use walkdir::WalkDir;
 
 use super::OUTPUT_FILE;
 use super::channel::Channel;
@@ -48,13 +49,12 @@ impl<'a> Uploads<'a> {
 
     /// Sends everything below `directory`, which is relative to the run directory.
     pub(super) fn send_directory(&self, directory: &Path) -> Result<()> {
-        for entry in fs::read_dir(self.run.join(directory))? {
-            let path = directory.join(entry?.file_name());
+        for entry in WalkDir::new(self.run.join(directory)).min_depth(1).contents_first(true) {
+            let path = directory.join(entry?.relative_path());
             let attributes = Attributes::of(&self.run.join(&path))?;
             match attributes.file_type() {
-                S_IFDIR => self.send_directory(&path)?,
                 S_IFREG => self.send_file(&path)?,
-                S_IFLNK => {}
+                S_IFDIR | S_IFLNK => {}
                 _ => continue,
             }
             self.channel.call(&Request::Create(as_unicode(&path), attributes), &[])?;
