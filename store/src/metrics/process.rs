@@ -30,11 +30,11 @@ pub struct Process {
 impl Process {
     /// Reads the current values.
     pub fn read() -> Process {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let pages = procfs::process::Process::myself().and_then(|it| it.statm()).ok();
         let usage = getrusage(UsageWho::RUSAGE_SELF).ok();
         Process {
-            resident_bytes: bytes(&status, "VmRSS:"),
-            virtual_bytes: bytes(&status, "VmSize:"),
+            resident_bytes: pages.map(|it| it.resident * procfs::page_size()),
+            virtual_bytes: pages.map(|it| it.size * procfs::page_size()),
             open_files: open_files(),
             max_files: getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft),
             cpu: usage.map(|it| lasting(it.user_time()) + lasting(it.system_time())),
@@ -82,12 +82,6 @@ fn open_files() -> Option<usize> {
     }
 }
 
-/// Reads a field of `/proc/self/status`, in bytes; the file counts in units of 1024, see proc(5).
-fn bytes(status: &str, field: &str) -> Option<u64> {
-    let value = status.lines().find_map(|line| line.strip_prefix(field))?;
-    value.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
-}
-
 fn lasting(time: TimeVal) -> Duration {
     Duration::from_secs(time.tv_sec().unsigned_abs())
         + Duration::from_micros(time.tv_usec().unsigned_abs())
@@ -96,13 +90,6 @@ fn lasting(time: TimeVal) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn sizes_are_read_in_bytes() {
-        let status = "Name:\tschism\nVmSize:\t   20 kB\nVmRSS:\t    3 kB\nVmSwap:\t0\n";
-        assert_eq!([bytes(status, "VmSize:"), bytes(status, "VmRSS:")], [Some(20_480), Some(3072)]);
-        assert_eq!([bytes(status, "VmSwap:"), bytes(status, "VmPeak:")], [None, None]);
-    }
 
     #[test]
     fn this_process_has_taken_something_of_everything() {

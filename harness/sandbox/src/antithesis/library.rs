@@ -9,9 +9,10 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use procfs::process::{MMapPath, Process, all_processes};
 
 use super::{LOST_FLAG, MOUNT_POINT, OUTPUT_VARIABLE, shared_directory};
 use crate::home::resolve;
@@ -91,7 +92,8 @@ pub fn find_loss(home: &Path, overlay: &Path) -> Option<String> {
     let outer = outer?;
     let namespace = file_id(&outer.join("ns/mnt"))?;
     let launcher = file_id(&outer.join("exe"));
-    let processes = fs::read_dir("/proc").ok()?.flatten().map(|it| it.path());
+    let processes =
+        all_processes().ok()?.flatten().map(|it| PathBuf::from(format!("/proc/{}", it.pid)));
     processes
         .filter(|it| {
             file_id(&it.join("ns/mnt")) == Some(namespace) && file_id(&it.join("exe")) != launcher
@@ -105,8 +107,12 @@ fn file_id(path: &Path) -> Option<[u64; 2]> {
 }
 
 fn is_static(process: &Path) -> bool {
-    fs::read_to_string(process.join("maps"))
-        .is_ok_and(|it| it.contains("[vdso]") && !it.contains(".so"))
+    let Ok(maps) = Process::new_with_root(process.to_owned()).and_then(|it| it.maps()) else {
+        return false;
+    };
+    let is_library = |path: &MMapPath| matches!(path, MMapPath::Path(it) if it.to_string_lossy().contains(".so"));
+    maps.iter().any(|it| it.pathname == MMapPath::Vdso)
+        && !maps.iter().any(|it| is_library(&it.pathname))
 }
 
 /// Describes a process whose SDK writes elsewhere, or nowhere.

@@ -336,6 +336,8 @@ fn identity(path: &Path) -> io::Result<(u64, u64)> {
 }
 
 /// Lists all mount points. Device numbers would not reveal a bind mount.
+///
+/// The parser of `procfs` leaves spaces escaped, and fails if any path is not UTF-8.
 fn mount_points() -> io::Result<Vec<PathBuf>> {
     let table = fs::read("/proc/self/mounts")?;
     let unescape = |path: &str| {

@@ -137,11 +137,8 @@ pub(super) fn run(home: &Path, image: &NewRoot, command: &mut Command) -> Result
 /// Whether the init of the joined container has a pending SIGKILL, or has exited. The kernel then refuses to fork.
 fn is_ending() -> bool {
     const SIGKILL_BIT: u64 = 1 << 8;
-    let status = fs::read_to_string("/proc/1/status").unwrap_or_default();
-    let pending = status
-        .lines()
-        .find_map(|it| u64::from_str_radix(it.strip_prefix("ShdPnd:")?.trim(), 16).ok());
-    pending.is_some_and(|it| it & SIGKILL_BIT != 0)
+    let status = procfs::process::Process::new(1).and_then(|it| it.status());
+    status.is_ok_and(|it| it.shdpnd & SIGKILL_BIT != 0)
         || Command::new("/").status().is_err_and(|it| it.kind() == ErrorKind::OutOfMemory)
 }
 

@@ -50,18 +50,12 @@ impl Privilege {
     /// Determines the privilege from the effective user and capabilities. Root in a container often
     /// lacks the latter.
     pub fn of_this_process() -> Self {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let capable = effective_capabilities(&status).is_some_and(|set| {
-            [CAP_NET_ADMIN, CAP_SYS_ADMIN].iter().all(|&bit| set >> bit & 1 == 1)
+        let status = procfs::process::Process::myself().and_then(|it| it.status());
+        let capable = status.is_ok_and(|it| {
+            [CAP_NET_ADMIN, CAP_SYS_ADMIN].iter().all(|&bit| it.capeff >> bit & 1 == 1)
         });
         if geteuid().is_root() && capable { Privilege::Root } else { Privilege::User }
     }
-}
-
-/// Parses the `CapEff` line of `/proc/self/status`.
-fn effective_capabilities(status: &str) -> Option<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("CapEff:"))?;
-    u64::from_str_radix(line.trim(), 16).ok()
 }
 
 /// Leaves the machine's namespaces. The *next child* will be PID 1 of the new PID namespace.
@@ -145,16 +139,4 @@ pub fn new_network() -> io::Result<OwnedFd> {
 
 pub(crate) fn errno_of(error: &io::Error) -> Errno {
     error.raw_os_error().map_or(Errno::UnknownErrno, Errno::from_raw)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn capabilities_are_read_from_their_line_alone() {
-        let status = "Name:\tx\nCapPrm:\t0000000000000000\nCapEff:\t000001ffffffffff\nCapBnd:\t0\n";
-        assert_eq!(effective_capabilities(status), Some(0x1ff_ffff_ffff));
-        assert_eq!(effective_capabilities("Name:\tx\n"), None);
-    }
 }

@@ -11,9 +11,10 @@ use std::fs;
 use std::io::{self, ErrorKind};
 
 use nix::unistd::Pid;
+use procfs::process::LimitValue;
 use rustix::process::{Resource, Rlimit, prlimit};
 
-use super::proc_stat::directory_of;
+use super::proc_stat::{directory_of, io_error, process};
 
 /// Returns the file descriptors that `pid` has open.
 pub(super) fn open(pid: Pid) -> io::Result<BTreeSet<u64>> {
@@ -29,8 +30,12 @@ pub(super) fn lowest_free(open: &BTreeSet<u64>) -> u64 {
 
 /// Returns the limits of open files of `pid`.
 pub(super) fn limits(pid: Pid) -> io::Result<Rlimit> {
-    let text = fs::read_to_string(directory_of(pid)?.join("limits"))?;
-    told(&text).ok_or_else(|| ErrorKind::InvalidData.into())
+    let files = process(pid)?.limits().map_err(io_error)?.max_open_files;
+    let number = |limit| match limit {
+        LimitValue::Value(number) => Some(number),
+        LimitValue::Unlimited => None,
+    };
+    Ok(Rlimit { current: number(files.soft_limit), maximum: number(files.hard_limit) })
 }
 
 /// Changes the soft limit, and leaves the hard limit as it is.
@@ -40,31 +45,12 @@ pub(super) fn set_soft_limit(pid: Pid, soft: Option<u64>) -> io::Result<()> {
     Ok(())
 }
 
-/// Parses soft and hard limit from `/proc/<pid>/limits`.
-fn told(text: &str) -> Option<Rlimit> {
-    let line = text.lines().find_map(|line| line.strip_prefix("Max open files"))?;
-    let mut numbers = line.split_ascii_whitespace().map(|word| match word {
-        "unlimited" => Some(None),
-        number => number.parse().ok().map(Some),
-    });
-    Some(Rlimit { current: numbers.next()??, maximum: numbers.next()?? })
-}
-
 #[cfg(test)]
 mod tests {
     use std::io::{BufRead, BufReader, Write};
     use std::process::{Command, Stdio};
 
     use super::*;
-
-    #[test]
-    fn the_limits_are_found_among_the_others() {
-        let text = "Limit                     Soft Limit           Hard Limit           Units     \n\
-                    Max core file size        0                    unlimited            bytes     \n\
-                    Max open files            1024                 unlimited            files     \n";
-        assert_eq!(told(text), Some(Rlimit { current: Some(1024), maximum: None }));
-        assert_eq!(told("Max open files"), None);
-    }
 
     #[test]
     fn a_process_whose_limit_is_the_lowest_free_number_opens_no_other_file() {

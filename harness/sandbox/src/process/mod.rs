@@ -18,6 +18,7 @@
 
 pub mod command;
 mod connections;
+pub mod descendants;
 mod evidence;
 mod files;
 mod killer;

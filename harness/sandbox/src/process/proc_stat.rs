@@ -11,18 +11,18 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use nix::unistd::{Pid, getpid};
+use procfs::net::TcpState;
+use procfs::process::{FDTarget, Process, Schedstat, all_processes};
+use procfs::{FromRead as _, ProcError};
 
 /// Returns one letter for each thread of `pid`, main thread first.
 pub(crate) fn states(pid: Pid) -> io::Result<String> {
-    let process = directory_of(pid)?;
-    let mut threads: Vec<u32> = fs::read_dir(process.join("task"))?
-        .filter_map(|thread| thread.ok()?.file_name().to_str()?.parse().ok())
-        .collect();
-    threads.sort_unstable();
+    let threads = process(pid)?.tasks().map_err(io_error)?.flatten();
     // A thread that has ended since the directory was read has no state.
-    let read = |id: &u32| fs::read_to_string(process.join(format!("task/{id}/stat"))).ok();
-    let states: String = threads.iter().filter_map(read).filter_map(|s| state_of(&s)).collect();
+    let states = threads.filter_map(|it| Some((it.tid, it.stat().ok()?.state)));
+    let states: String = states.sorted().map(|(_, state)| state).collect();
     if states.is_empty() { Err(io::ErrorKind::NotFound.into()) } else { Ok(states) }
 }
 
@@ -33,37 +33,39 @@ pub(super) fn waited(pid: Pid) -> io::Result<Duration> {
 
 /// Returns how long the thread with this directory in `/proc` was runnable but waited for a CPU.
 pub(super) fn thread_wait(thread: &Path) -> io::Result<Duration> {
-    let counts = fs::read_to_string(thread.join("schedstat"))?;
-    let waited = counts.split_whitespace().nth(1).and_then(|nanos| nanos.parse().ok());
-    waited.map(Duration::from_nanos).ok_or_else(|| io::ErrorKind::InvalidData.into())
-}
-
-/// Returns the letter after the program's name, which is in parentheses and may contain any
-/// character.
-fn state_of(stat: &str) -> Option<char> {
-    stat.rsplit_once(')')?.1.trim_start().chars().next()
+    let counts = Schedstat::from_file(thread.join("schedstat")).map_err(io_error)?;
+    Ok(Duration::from_nanos(counts.run_delay))
 }
 
 /// Returns the wait status of a process that has ended, and that its parent has not reaped.
 pub(super) fn zombie_status(pid: Pid) -> Option<ExitStatus> {
-    const EXIT_CODE_FIELD: usize = 52;
-    let stat = fs::read_to_string(directory_of(pid).ok()?.join("stat")).ok()?;
-    // The third field follows the program's name.
-    let status = stat.rsplit_once(')')?.1.split_whitespace().nth(EXIT_CODE_FIELD - 3)?;
-    status.parse().ok().map(ExitStatus::from_raw)
+    process(pid).ok()?.stat().ok()?.exit_code.map(ExitStatus::from_raw)
 }
 
 /// Whether `pid` has a TCP socket that listens on `port`.
 pub(crate) fn listens(pid: Pid, port: u16) -> bool {
-    let Ok(process) = directory_of(pid) else { return false };
-    let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
-    let open: Vec<_> = descriptors.filter_map(|it| it.path().read_link().ok()).collect();
-    let sockets =
-        ["net/tcp", "net/tcp6"].map(|it| fs::read_to_string(process.join(it)).unwrap_or_default());
-    sockets.concat().lines().any(|line| {
-        matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "0A", _, _, _, _, _, inode, ..]
-            if local.ends_with(&format!(":{port:04X}")) && open.contains(&format!("socket:[{inode}]").into()))
+    let Ok(process) = process(pid) else { return false };
+    let open: Vec<_> = process.fd().into_iter().flatten().flatten().map(|it| it.target).collect();
+    [process.tcp(), process.tcp6()].into_iter().flatten().flatten().any(|socket| {
+        socket.state == TcpState::Listen
+            && socket.local_address.port() == port
+            && open.contains(&FDTarget::Socket(socket.inode))
     })
+}
+
+/// Opens the directory of `pid` in `/proc`.
+pub(crate) fn process(pid: Pid) -> io::Result<Process> {
+    Process::new_with_root(directory_of(pid)?).map_err(io_error)
+}
+
+/// Converts an error, and keeps whether it means that the process has ended.
+pub(crate) fn io_error(error: ProcError) -> io::Error {
+    match error {
+        ProcError::Io(error, _) => error,
+        ProcError::NotFound(_) => io::Error::new(io::ErrorKind::NotFound, error),
+        ProcError::PermissionDenied(_) => io::Error::new(io::ErrorKind::PermissionDenied, error),
+        _ => io::Error::other(error),
+    }
 }
 
 /// Returns the directory of `pid` in `/proc`.
@@ -73,35 +75,19 @@ pub(crate) fn directory_of(pid: Pid) -> io::Result<PathBuf> {
         return Ok(format!("/proc/{pid}").into());
     }
     let namespace = fs::read_link("/proc/self/ns/pid")?;
-    fs::read_dir("/proc")?
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| fs::read_link(path.join("ns/pid")).is_ok_and(|theirs| theirs == namespace))
-        .find(|path| {
-            let status = fs::read_to_string(path.join("status")).unwrap_or_default();
-            innermost_id(&status) == Some(pid.as_raw())
-        })
+    let innermost_id = |process: &Process| process.status().ok()?.nspid?.pop();
+    all_processes()
+        .map_err(io_error)?
+        .flatten()
+        .map(|process| (PathBuf::from(format!("/proc/{}", process.pid)), process))
+        .filter(|(path, _)| fs::read_link(path.join("ns/pid")).is_ok_and(|it| it == namespace))
+        .find_map(|(path, process)| (innermost_id(&process) == Some(pid.as_raw())).then_some(path))
         .ok_or_else(|| io::ErrorKind::NotFound.into())
-}
-
-fn innermost_id(status: &str) -> Option<i32> {
-    let line = status.lines().find_map(|line| line.strip_prefix("NSpid:"))?;
-    line.split_whitespace().last()?.parse().ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_program_named_like_a_state_does_not_confuse() {
-        assert_eq!(state_of("42 (a) R (b)) T 1 42 42"), Some('T'));
-        assert_eq!(state_of("garbage"), None);
-    }
-
-    #[test]
-    fn the_innermost_id_is_the_last() {
-        assert_eq!(innermost_id("Name:\tx\nNSpid:\t31337\t12\t3\n"), Some(3));
-    }
 
     #[test]
     fn a_running_process_shows_a_letter_for_each_thread() {

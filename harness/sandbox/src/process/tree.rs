@@ -10,8 +10,9 @@ use std::fs;
 use std::io;
 
 use nix::unistd::Pid;
+use procfs::process::{Process, all_processes};
 
-use super::proc_stat::directory_of;
+use super::proc_stat::{directory_of, io_error};
 
 /// A process, with ids as `/proc` shows them, except for `id`, which is that in our namespace.
 struct Entry {
@@ -22,12 +23,11 @@ struct Entry {
 }
 
 impl Entry {
-    /// Parses a status for an observer that is in `depth` PID namespaces.
-    fn parse(status: &str, depth: usize) -> Option<Entry> {
-        let ids = ids(status);
+    /// Takes the `NSpid` of a process, for an observer that is in `depth` PID namespaces.
+    fn new(parent: i32, ids: &[i32], depth: usize) -> Option<Entry> {
         // A process that is reaped while its status is written has a parent, but the id 0.
         let id = ids.get(depth.checked_sub(1)?).filter(|id| **id > 0)?;
-        Some(Entry { parent: parent(status)?, id: Pid::from_raw(*id), depth: ids.len() })
+        Some(Entry { parent, id: Pid::from_raw(*id), depth: ids.len() })
     }
 }
 
@@ -48,19 +48,17 @@ pub(super) fn pausable(outer: Pid) -> io::Result<Vec<Pid>> {
 }
 
 fn search(top: Pid, includes_joined: bool) -> io::Result<Vec<Pid>> {
-    let depth = ids(&fs::read_to_string("/proc/self/status")?).len();
-    let number = |name: &str| name.parse::<i32>().ok();
-    let mut entries = BTreeMap::new();
-    for entry in fs::read_dir("/proc")? {
-        let entry = entry?;
-        let Some(shown) = entry.file_name().to_str().and_then(number) else { continue };
+    let own = Process::myself().and_then(|it| it.status()).map_err(io_error)?;
+    let depth = own.nspid.unwrap_or_default().len();
+    let entry = |process: Process| {
         // A process that has ended since the directory was read has no status.
-        let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
-        entries.extend(Entry::parse(&status, depth).map(|it| (shown, it)));
-    }
-    let top = directory_of(top)?;
-    let mut known: Vec<i32> =
-        top.file_name().and_then(|name| number(name.to_str()?)).into_iter().collect();
+        let status = process.status().ok()?;
+        Some((process.pid, Entry::new(status.ppid, &status.nspid?, depth)?))
+    };
+    let entries: BTreeMap<_, _> =
+        all_processes().map_err(io_error)?.flatten().filter_map(entry).collect();
+    let shown = directory_of(top)?.file_name().and_then(|name| name.to_str()?.parse().ok());
+    let mut known: Vec<i32> = Vec::from_iter(shown);
     let mut found = Vec::new();
     let mut next = 0;
     while let Some(&above) = known.get(next) {
@@ -94,16 +92,6 @@ fn joined(entries: &BTreeMap<i32, Entry>, init: i32) -> Vec<i32> {
     entries.keys().copied().filter(|it| *it != init && own.is_some()).filter(has_joined).collect()
 }
 
-/// Returns the ids of a process, from the namespace of `/proc` to its own.
-fn ids(status: &str) -> Vec<i32> {
-    let line = status.lines().find_map(|line| line.strip_prefix("NSpid:")).unwrap_or_default();
-    line.split_whitespace().filter_map(|id| id.parse().ok()).collect()
-}
-
-fn parent(status: &str) -> Option<i32> {
-    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
-}
-
 #[cfg(test)]
 mod tests {
     use std::io::Read;
@@ -115,9 +103,9 @@ mod tests {
 
     #[test]
     fn a_process_that_is_being_reaped_is_not_listed() {
-        let id = |status| Entry::parse(status, 1).map(|it| it.id.as_raw());
-        assert_eq!(id("PPid:\t7\nNSpid:\t9\t3\n"), Some(9));
-        assert_eq!(id("PPid:\t7\nNSpid:\t0\t0\n"), None);
+        let id = |ids: [i32; 2]| Entry::new(7, &ids, 1).map(|it| it.id.as_raw());
+        assert_eq!(id([9, 3]), Some(9));
+        assert_eq!(id([0, 0]), None);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use anyhow::{Result, ensure};
 use checker::Verdict;
 use clap::Args;
 use itertools::Itertools as _;
+use procfs::Current as _;
 use results::batch::Run;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunInfo, Style};
@@ -197,11 +198,8 @@ fn result(
 
 /// Describes what decides the speed of this machine, and of the generator on it.
 fn machine() -> String {
-    let processors = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let field = |name: &str| {
-        let lines = processors.lines().filter_map(|it| it.split_once(':'));
-        lines.into_iter().find(|it| it.0.trim() == name).map(|it| it.1.trim())
-    };
+    let processors = procfs::CpuInfo::current().ok();
+    let field = |name: &str| processors.as_ref()?.get_field(0, name);
     // A virtual machine may have the same name for several generations.
     let numbers = ["cpu family", "model", "CPU implementer", "CPU part"]
         .into_iter()

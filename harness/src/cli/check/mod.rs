@@ -309,9 +309,7 @@ fn stats(reading: &Reading, judged: Duration) -> String {
 
 /// Returns the peak resident memory of this process in megabytes, if the kernel reports it.
 fn peak_memory() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kilobytes: u64 = line.split_whitespace().next()?.parse().ok()?;
+    let kilobytes = procfs::process::Process::myself().ok()?.status().ok()?.vmhwm?;
     Some(kilobytes * 1024 / 1_000_000)
 }
 

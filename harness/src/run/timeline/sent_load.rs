@@ -3,17 +3,14 @@
 //! Faults and slow servers also leave operations unsent, and a cluster can starve itself by using every
 //! CPU. Neither counts: the clients' time must be starved while the run got less than half of the CPUs.
 
-use std::fs;
 use std::time::Duration;
 
 use checker::notes::Period;
-use itertools::Itertools as _;
+use procfs::process::Process;
+use sandbox::process::descendants::{self, descendants};
 
 use crate::plan::Plan;
 use crate::run::history::recorder::Recorder;
-
-/// The unit of the times in `/proc/PID/stat`.
-const CLOCK_TICK: Duration = Duration::from_millis(10);
 
 /// The counts of a run when its clients began.
 pub(super) struct LoadWatch {
@@ -72,42 +69,10 @@ impl SentLoad {
     }
 }
 
-/// A line of `/proc/PID/stat`.
-struct ProcessTimes {
-    pid: u64,
-    parent: u64,
-    /// The CPU time of the process, and of the children that it has reaped.
-    ticks: u64,
-}
-
-impl ProcessTimes {
-    fn parse(stat: &str) -> Option<ProcessTimes> {
-        // The program's name is the second field, and may contain any character.
-        let (head, rest) = stat.rsplit_once(')')?;
-        let field = |number: usize| rest.split_whitespace().nth(number - 3)?.parse::<u64>().ok();
-        let pid = head.split_once(' ')?.0.parse().ok()?;
-        Some(ProcessTimes {
-            pid,
-            parent: field(4)?,
-            ticks: (14..=17).map(field).sum::<Option<_>>()?,
-        })
-    }
-}
-
 /// Returns the CPU time so far of this process and its descendants.
 fn cpu_time() -> Duration {
-    let read = |path| ProcessTimes::parse(&fs::read_to_string(path).ok()?);
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let processes = entries.filter(|it| it.file_name().to_string_lossy().parse::<u32>().is_ok());
-    let processes = processes.filter_map(|it| read(it.path().join("stat")));
-    let mut children = processes.into_group_map_by(|it| it.parent);
-    let mut pending = Vec::from_iter(read("/proc/self/stat".into()));
-    let mut ticks = 0;
-    while let Some(process) = pending.pop() {
-        ticks += process.ticks;
-        pending.extend(children.remove(&process.pid).unwrap_or_default());
-    }
-    CLOCK_TICK * u32::try_from(ticks).unwrap_or(u32::MAX)
+    let Ok(own) = Process::myself().and_then(|it| it.stat()) else { return Duration::ZERO };
+    descendants(own.pid).iter().chain([&own]).map(descendants::cpu_time).sum()
 }
 
 #[cfg(test)]
@@ -128,12 +93,5 @@ mod tests {
             let load = SentLoad { period, sent, planned, time_per_cpu: Duration::from_secs(cpu_s) };
             assert_eq!(load.gap().is_some(), is_thin, "{case}");
         }
-    }
-
-    #[test]
-    fn the_cpu_time_of_a_process_includes_its_reaped_children() {
-        let stat = "71 (a) b) S 9 71 71 0 -1 4194304 90 0 0 0 1 20 300 4000 20 0 1 0";
-        let times = ProcessTimes::parse(stat).unwrap();
-        assert_eq!((times.pid, times.parent, times.ticks), (71, 9, 4321));
     }
 }

@@ -7,6 +7,8 @@
 use std::num::NonZero;
 use std::time::{Duration, Instant};
 
+use procfs::{CpuTime, CurrentSI as _, KernelStats};
+
 /// Over how long the load is measured. A run that was started before has begun to work by then.
 const WINDOW: Duration = Duration::from_millis(700);
 /// The weight of a window in the averages, which thus span about ten seconds.
@@ -81,7 +83,7 @@ impl Capacity {
 }
 
 /// The time of all processors since the machine started.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Ticks {
     idle: f64,
     all: f64,
@@ -89,14 +91,16 @@ struct Ticks {
 
 impl Ticks {
     fn now() -> Ticks {
-        Ticks::parse(&std::fs::read_to_string("/proc/stat").unwrap_or_default())
+        KernelStats::current().map(|it| Ticks::of(&it.total)).unwrap_or_default()
     }
 
-    /// Reads `cpu user nice system idle iowait irq softirq steal`.
-    fn parse(stat: &str) -> Ticks {
-        let fields =
-            || stat.split_whitespace().skip(1).take(8).filter_map(|it| it.parse::<f64>().ok());
-        Ticks { idle: fields().skip(3).take(2).sum(), all: fields().sum() }
+    fn of(time: &CpuTime) -> Ticks {
+        let idle = time.idle + time.iowait.unwrap_or(0);
+        let other: u64 = [time.irq, time.softirq, time.steal].into_iter().flatten().sum();
+        Ticks {
+            idle: idle as f64,
+            all: (time.user + time.nice + time.system + other + idle) as f64,
+        }
     }
 
     fn idle_since(self, before: Ticks) -> f64 {
@@ -110,9 +114,11 @@ mod tests {
 
     #[test]
     fn only_the_time_since_the_last_look_counts() {
-        let before = Ticks::parse("cpu  10 0 10 9000 0 0 0 0 0 0");
-        assert!(Ticks::parse("cpu  80 0 30 9010 0 0 0 0 0 0").idle_since(before) < IDLE_MIN);
-        assert!(Ticks::parse("cpu  50 0 30 9020 20 0 0 0 0 0").idle_since(before) > IDLE_MIN);
+        let before = Ticks { idle: 9000.0, all: 9020.0 };
+        assert!(Ticks { idle: 9010.0, all: 9120.0 }.idle_since(before) < IDLE_MIN);
+        assert!(Ticks { idle: 9040.0, all: 9120.0 }.idle_since(before) > IDLE_MIN);
+        let now = Ticks::now();
+        assert!(0.0 < now.idle && now.idle < now.all);
     }
 
     #[test]

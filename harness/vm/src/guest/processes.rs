@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use nix::libc::AT_RANDOM;
+use procfs::process::{MMPermissions, MMapPath, MemoryMaps, Status};
+use procfs::{Current as _, FromRead as _, LoadAverage};
 use sandbox::isolation::container;
 
 use crate::files::read_range;
@@ -38,7 +40,7 @@ impl<'a> Processes<'a> {
     pub(super) fn poll(&mut self) {
         let (now, last_id) = (Timestamp::now(), read_last_id());
         for id in self.last_id + 1..=last_id {
-            let is_thread = read_status(id, "Tgid:") != Some(id);
+            let is_thread = read_status(id).is_none_or(|it| it.tgid.cast_unsigned() != id);
             if !is_thread {
                 self.running.push(Tracked { id, ..Tracked::default() });
             }
@@ -74,7 +76,7 @@ impl<'a> Processes<'a> {
             let (_, rest) = arguments.split_once(&format!("{}/nodes/", self.job.run.display()))?;
             return rest.split(['/', '\0']).next().map(str::to_owned);
         }
-        let parent = read_status(id, "PPid:")?;
+        let parent = read_status(id)?.ppid.cast_unsigned();
         self.find_node(parent, &fs::read_link(format!("/proc/{parent}/exe")).ok()?)
     }
 }
@@ -92,52 +94,61 @@ impl Tracked {
     /// Returns `None` if the process has ended, or only runs a sandbox.
     fn inspect(&mut self) -> Option<()> {
         let directory = PathBuf::from(format!("/proc/{}", self.id));
-        let read = |name| fs::read_to_string(directory.join(name)).ok();
-        if read("cmdline")?.split('\0').nth(1) == Some(container::COMMAND) {
+        let inspected = procfs::process::Process::new_with_root(directory.clone()).ok()?;
+        if inspected.cmdline().ok()?.get(1).is_some_and(|it| it == container::COMMAND) {
             return None;
         }
-        let vector = fs::read(directory.join("auxv")).ok()?;
-        let random =
-            vector.chunks_exact(16).find_map(|it| it.strip_prefix(&AT_RANDOM.to_le_bytes()))?;
         let process = &mut self.process;
-        process.tag_address = u64::from_le_bytes(random.try_into().ok()?);
+        process.tag_address = *inspected.auxv().ok()?.get(&AT_RANDOM)?;
         process.tag = u64::from_le_bytes(
             read_range(&directory.join("mem"), process.tag_address, 8).ok()?.try_into().ok()?,
         );
-        process.resident_pages = read("statm")?.split(' ').nth(1)?.parse().ok()?;
-        process.objects = parse_maps(&read("maps")?, &directory.join("root"), &self.program)?;
+        process.resident_pages = inspected.statm().ok()?.resident;
+        process.objects =
+            mapped_files(inspected.maps().ok()?, &directory.join("root"), &self.program);
         Some(())
     }
 }
 
-/// Returns the files that have executable mappings, with `program` first. See proc_pid_maps(5).
-fn parse_maps(maps: &str, root: &Path, program: &Path) -> Option<Vec<MappedFile>> {
+/// Returns the files that have executable mappings, with `program` first.
+fn mapped_files(maps: MemoryMaps, root: &Path, program: &Path) -> Vec<MappedFile> {
     let (mut objects, mut address) = (Vec::new(), 0);
-    for line in maps.lines() {
-        let Some((fields, path)) = line.split_once('/') else { continue };
-        let mut fields = fields.split(' ');
-        let (range, permissions, offset) = (fields.next()?, fields.next()?, fields.next()?);
-        if offset == "00000000" {
-            address = u64::from_str_radix(range.split('-').next()?, 16).ok()?;
+    for map in maps {
+        let MMapPath::Path(path) = map.pathname else { continue };
+        if map.offset == 0 {
+            address = map.address.0;
         }
-        if permissions.contains('x')
-            && let Ok(metadata) = root.join(path).metadata()
+        if map.perms.contains(MMPermissions::EXECUTE)
+            && let Ok(relative) = path.strip_prefix("/")
+            && let Ok(metadata) = root.join(relative).metadata()
         {
-            let path = Path::new("/").join(path);
             let place = if path == program { 0 } else { objects.len() };
             objects.insert(place, MappedFile { path, size: metadata.len(), address });
         }
     }
-    Some(objects)
+    objects
 }
 
 /// Returns the id of the newest process or thread.
 fn read_last_id() -> u32 {
-    let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
-    load.trim().rsplit(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0)
+    LoadAverage::current().map_or(0, |it| it.latest_pid)
 }
 
-fn read_status(id: u32, field: &str) -> Option<u32> {
-    let status = fs::read_to_string(format!("/proc/{id}/status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix(field))?.trim().parse().ok()
+fn read_status(id: u32) -> Option<Status> {
+    Status::from_file(format!("/proc/{id}/status")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_inspection_finds_the_program_first_among_the_mapped_files() {
+        let (id, program) = (std::process::id(), std::env::current_exe().unwrap());
+        let mut tracked = Tracked { id, program, ..Tracked::default() };
+        tracked.inspect().unwrap();
+        assert_eq!(tracked.process.objects[0].path, tracked.program);
+        assert!(tracked.process.objects[0].address > 0 && tracked.process.resident_pages > 0);
+        assert_eq!(read_status(id).unwrap().tgid.cast_unsigned(), id);
+    }
 }

@@ -71,11 +71,8 @@ impl Signals {
 }
 
 fn is_ignored(signal: Signal) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status
-        .lines()
-        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    mask.is_some_and(|it| (it >> (signal as u32 - 1)) & 1 == 1)
+    let status = procfs::process::Process::myself().and_then(|it| it.status());
+    status.is_ok_and(|it| (it.sigign >> (signal as u32 - 1)) & 1 == 1)
 }
 
 impl Drop for Signals {

@@ -44,6 +44,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use rustix::process::{Resource, getrlimit};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
@@ -255,12 +256,9 @@ fn require_files(nodes: usize, allowed: Option<usize>) -> Result<(), RelayError>
     }
 }
 
-/// Returns how many files this process may have open, or `None` if there is no limit or it is
-/// unknown.
+/// Returns how many files this process may have open, or `None` if there is no limit.
 fn files_allowed() -> Option<usize> {
-    let limits = std::fs::read_to_string("/proc/self/limits").ok()?;
-    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"))?;
-    line.split_whitespace().next()?.parse().ok()
+    getrlimit(Resource::Nofile).current?.try_into().ok()
 }
 
 /// Starts the thread of all relays, which ends when the returned sender is dropped.
