@@ -1,47 +1,32 @@
 //! Finds out whether a program uses the dynamic linker, which is required for preloading a library.
 //!
-//! If it does, a program header of type `PT_INTERP` names the linker. Source: the ELF-64 object
-//! file format; the offsets below are those of its header and program headers.
+//! If it does, a program header of type `PT_INTERP` names the linker.
 
-use std::env;
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
-const MAGIC_OF_64_BITS: &[u8] = b"\x7fELF\x02";
-const PT_INTERP: u32 = 3;
-/// The program headers follow the file header: about a dozen of 56 bytes each.
-const HEAD_BYTES: u64 = 4096;
+use object::elf::{FileHeader64, PT_INTERP};
+use object::read::elf::{FileHeader as _, ProgramHeader as _};
+use object::{NativeEndian, ReadCache};
+
+/// The header of a program for this machine.
+pub(super) type ElfHeader = FileHeader64<NativeEndian>;
 
 /// Returns the path of `program`, which is searched for in `PATH`.
 pub fn find(program: &OsStr) -> Option<PathBuf> {
     if Path::new(program).components().count() > 1 {
         return Some(program.into());
     }
-    let folders = env::var_os("PATH")?;
-    env::split_paths(&folders).map(|folder| folder.join(program)).find(|path| path.is_file())
+    which::which(program).ok()
 }
 
 /// Returns whether the program at `path` is certainly linked statically. False for scripts.
 pub(super) fn is_static(path: &Path) -> io::Result<bool> {
-    let mut head = Vec::new();
-    File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
-    Ok(kinds(&head).is_some_and(|kinds| !kinds.contains(&PT_INTERP)))
-}
-
-/// Returns the types of the program headers, or `None` if `head` does not contain all of them or is
-/// no ELF-64 file.
-fn kinds(head: &[u8]) -> Option<Vec<u32>> {
-    head.starts_with(MAGIC_OF_64_BITS).then_some(())?;
-    let number = |at: usize| Some(u16::from_ne_bytes(*head.get(at..)?.first_chunk()?));
-    let first = usize::try_from(u64::from_ne_bytes(*head.get(32..)?.first_chunk()?)).ok()?;
-    let (bytes, count) = (usize::from(number(54)?), usize::from(number(56)?));
-    let kind = |header: usize| {
-        let at = first.checked_add(header * bytes)?;
-        Some(u32::from_ne_bytes(*head.get(at..)?.first_chunk()?))
-    };
-    (0..count).map(kind).collect()
+    let file = &ReadCache::new(File::open(path)?);
+    let segments = ElfHeader::parse(file).and_then(|it| it.program_headers(NativeEndian, file));
+    Ok(segments.is_ok_and(|all| all.iter().all(|it| it.p_type(NativeEndian) != PT_INTERP)))
 }
 
 #[cfg(test)]
@@ -50,11 +35,13 @@ mod tests {
 
     #[test]
     fn a_program_that_names_no_linker_is_static() {
-        let own = env::current_exe().unwrap();
+        let own = std::env::current_exe().unwrap();
         assert!(!is_static(&own).unwrap(), "this test program must be linked dynamically");
         let mut head = std::fs::read(own).unwrap();
         head.truncate(4096);
-        let at = kinds(&head).unwrap().iter().position(|kind| *kind == PT_INTERP).unwrap();
+        let segments =
+            ElfHeader::parse(&*head).unwrap().program_headers(NativeEndian, &*head).unwrap();
+        let at = segments.iter().position(|it| it.p_type(NativeEndian) == PT_INTERP).unwrap();
         // The program headers begin at byte 64, and have 56 bytes each.
         head[64 + at * 56] = 0;
         let scratch = tempfile::tempdir().unwrap();

@@ -14,12 +14,16 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use object::elf::SHT_DYNSYM;
+use object::read::elf::{FileHeader as _, Sym as _};
+use object::{NativeEndian, ReadCache};
+use procfs::process::{MMapPath, Process};
 
 use super::format::{SKEWS_MAX, Slots};
-use super::linkage::is_static;
+use super::linkage::{ElfHeader, is_static};
 use super::stub::{CODE, CODE_AT, COUNT_BYTES, ENABLED_AT, ENTRIES, SLOT_BYTES, SLOTS_AT};
 use crate::clock::skew::ClockFunction;
 use crate::process::proc_stat::{directory_of, listens, states};
@@ -82,12 +86,16 @@ impl VdsoClock {
 
     /// Gives a process of the node the current functions, and patches it first if necessary.
     pub fn update(&mut self, pid: Pid) -> Result<()> {
-        let process = directory_of(pid)?;
+        let directory = directory_of(pid)?;
+        // A process that has ended needs no patch.
+        let Ok(process) = Process::new_with_root(directory.clone()) else { return Ok(()) };
         let is_server = || self.times_wrong.contains_key(&pid) || listens(pid, self.port);
         // The library maps the clock's file. A process that does not listen may still be loading it.
+        let is_clock =
+            |path: &MMapPath| matches!(path, MMapPath::Path(it) if it.ends_with("clock"));
         let lacks_library =
-            || fs::read_to_string(process.join("maps")).is_ok_and(|it| !it.contains("/clock\n"));
-        if !bypasses_preload(&process.join("exe"))
+            || process.maps().is_ok_and(|all| !all.iter().any(|it| is_clock(&it.pathname)));
+        if !bypasses_preload(&directory.join("exe"))
             .is_ok_and(|it| it || lacks_library() && is_server())
         {
             return Ok(());
@@ -97,13 +105,15 @@ impl VdsoClock {
         let memory = File::options()
             .read(true)
             .write(true)
-            .open(process.join("mem"))
+            .open(directory.join("mem"))
             .context("the kernel refuses access to /proc/PID/mem")?;
         let write = |bytes: &[u8], at| {
             memory.write_all_at(bytes, at).context("the kernel refuses writes to /proc/PID/mem")
         };
-        let (base, counter) =
-            (mapping(&process, "[vdso]")?.start, mapping(&process, "[stack]")?.end - 8);
+        let (base, counter) = (
+            mapping(&process, &MMapPath::Vdso)?.start,
+            mapping(&process, &MMapPath::Stack)?.end - 8,
+        );
         let skews = self.skews();
         let (entries, stub) = layout(base, skews.last().map_or(0, |(slot, _)| slot + 1))?;
         let jump = |&(entry, code): &(u64, u64)| {
@@ -178,63 +188,46 @@ fn while_stopped(pid: Pid, code: &[Range<u64>], patch: &dyn Fn() -> Result<()>) 
     result
 }
 
-fn mapping(process: &Path, name: &str) -> Result<Range<u64>> {
-    let maps = fs::read_to_string(process.join("maps"))?;
-    let range =
-        maps.lines().find_map(|it| it.strip_suffix(name)?.split(' ').next()?.split_once('-'));
-    let (start, end) = range.with_context(|| format!("the process has no {name}"))?;
-    Ok(u64::from_str_radix(start, 16)?..u64::from_str_radix(end, 16)?)
+fn mapping(process: &Process, name: &MMapPath) -> Result<Range<u64>> {
+    let found = process.maps()?.into_iter().find(|it| it.pathname == *name);
+    let (start, end) =
+        found.with_context(|| format!("the process has no mapping {name:?}"))?.address;
+    Ok(start..end)
 }
 
 /// Whether `program` is a 64-bit ELF file that is static, or has the section of Go's runtime.
 fn bypasses_preload(program: &Path) -> Result<bool> {
-    let file = File::open(program)?;
-    ensure!(read(&file, 0, 5)? == b"\x7fELF\x02", "not a 64-bit program");
     if is_static(program)? {
         return Ok(true);
     }
-    let names = section(&file, 0, number(&file, 62, 2)?)?;
-    Ok(String::from_utf8_lossy(&names).contains(".gopclntab"))
+    let file = &ReadCache::new(File::open(program)?);
+    let sections = ElfHeader::parse(file)?.sections(NativeEndian, file)?;
+    let mut names = sections.iter().filter_map(|it| sections.section_name(NativeEndian, it).ok());
+    Ok(names.any(|it| it.ends_with(b".gopclntab")))
 }
 
 /// Returns the address of each of [`ENTRIES`] with the offset of its replacement, and the address of the section
 /// headers, for a vDSO at `base`. It reads the harness's own copy, which must have room for so many `slots`.
 fn layout(base: u64, slots: usize) -> Result<(Vec<(u64, u64)>, u64)> {
-    const SHT_DYNSYM: u64 = 11;
-    let (memory, vdso) =
-        (File::open("/proc/self/mem")?, mapping(Path::new("/proc/self"), "[vdso]")?);
-    let field = |at, bytes| number(&memory, vdso.start + at, bytes);
-    let (headers, count) = (field(40, 8)?, field(60, 2)?);
+    let own = Process::myself()?;
+    let vdso = mapping(&own, &MMapPath::Vdso)?;
+    let image = &*read(&own.mem()?, vdso.start, vdso.end - vdso.start)?;
+    let header = ElfHeader::parse(image)?;
+    let sections = header.sections(NativeEndian, image)?;
     ensure!(
-        count * SECTION_HEADER_BYTES >= SLOTS_AT + slots as u64 * SLOT_BYTES,
+        sections.len() as u64 * SECTION_HEADER_BYTES >= SLOTS_AT + slots as u64 * SLOT_BYTES,
         "the vDSO has no room for a patch"
     );
-    for index in 0..count {
-        let header = headers + index * SECTION_HEADER_BYTES;
-        if field(header + 4, 4)? == SHT_DYNSYM {
-            let names = section(&memory, vdso.start, field(header + 40, 4)?)?;
-            let symbols = section(&memory, vdso.start, index)?;
-            let find = |&(name, code): &(&str, u64)| {
-                let wanted = format!("__vdso_{name}\0");
-                let symbol = symbols.chunks_exact(24).find(|it| {
-                    names
-                        .get(little_endian(&it[..4]) as usize..)
-                        .is_some_and(|it| it.starts_with(wanted.as_bytes()))
-                });
-                let symbol = symbol.with_context(|| format!("the vDSO has no `{name}`"))?;
-                Ok((base + little_endian(&symbol[8..16]), code))
-            };
-            return Ok((ENTRIES.iter().map(find).collect::<Result<_>>()?, base + headers));
-        }
-    }
-    bail!("the vDSO has no symbols")
-}
-
-/// Returns up to 64 KiB of a section of the ELF image that begins at `base`.
-fn section(file: &File, base: u64, index: u64) -> Result<Vec<u8>> {
-    let at = number(file, base + 40, 8)?.saturating_add(base + index * SECTION_HEADER_BYTES);
-    let header = read(file, at, SECTION_HEADER_BYTES)?;
-    read(file, base + little_endian(&header[24..32]), little_endian(&header[32..40]).min(64 << 10))
+    let symbols = sections.symbols(NativeEndian, image, SHT_DYNSYM)?;
+    let find = |&(name, code): &(&str, u64)| {
+        let wanted = format!("__vdso_{name}");
+        let symbol = symbols
+            .iter()
+            .find(|it| symbols.symbol_name(NativeEndian, it) == Ok(wanted.as_bytes()));
+        let symbol = symbol.with_context(|| format!("the vDSO has no `{name}`"))?;
+        Ok((base + symbol.st_value(NativeEndian), code))
+    };
+    Ok((ENTRIES.iter().map(find).collect::<Result<_>>()?, base + header.e_shoff(NativeEndian)))
 }
 
 fn read(file: &File, at: u64, count: u64) -> Result<Vec<u8>> {
@@ -244,9 +237,5 @@ fn read(file: &File, at: u64, count: u64) -> Result<Vec<u8>> {
 }
 
 fn number(file: &File, at: u64, bytes: u64) -> Result<u64> {
-    Ok(little_endian(&read(file, at, bytes)?))
-}
-
-fn little_endian(bytes: &[u8]) -> u64 {
-    bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
+    Ok(read(file, at, bytes)?.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }

@@ -91,8 +91,7 @@ impl Recording {
 impl CallStack {
     /// Whether gdb is installed.
     pub fn is_available() -> bool {
-        let path = std::env::var_os("PATH").unwrap_or_default();
-        std::env::split_paths(&path).any(|it| it.join(gdb::PROGRAM).is_file())
+        which::which(gdb::PROGRAM).is_ok()
     }
 
     /// Reads the stack that the recording in `directory` has taken for an index in [`RecorderOptions::stacks`].
