@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use checker::Value;
 use http::header::{ACCEPT, HOST, LOCATION, USER_AGENT};
-use http::{Request, Response, StatusCode, Uri};
+use http::{HeaderValue, Request, Response, StatusCode, Uri};
 use http_body_util::BodyExt as _;
+use iri_string::types::{UriAbsoluteStr, UriReferenceStr};
+use percent_encoding::percent_encode_byte;
 
 use super::{HttpOptions, path_of, statuses};
 use crate::{BoxFuture, Client, Completion, Connector, Invocation, http_connection};
@@ -70,7 +72,7 @@ impl HttpClient {
             if status.is_redirection()
                 && codes.len() <= REDIRECTS_MAX
                 && let Some(location) = response.headers().get(LOCATION)
-                && let Some(next) = self.local_path(&path, location.to_str().unwrap_or_default())
+                && let Some(next) = self.local_path(&path, location)
             {
                 path = next;
                 continue;
@@ -103,21 +105,30 @@ impl HttpClient {
 
     /// Returns the path to which `location` leads from `path`, unless it names HTTPS or another site. The port does
     /// not count, because applications name the one that Docker would publish.
-    fn local_path(&self, path: &str, location: &str) -> Option<String> {
-        let path = path.split('?').next()?;
-        let directory = &path[..=path.rfind('/')?];
-        let host = self.options.host.split(':').next()?;
-        let url = match location.as_bytes() {
-            [b'/', b'/', ..] => format!("http:{location}"),
-            [b'/', ..] => format!("http://{host}{location}"),
-            [b'?', ..] => format!("http://{host}{path}{location}"),
-            _ if location.split(['/', '?']).next()?.contains(':') => location.to_owned(),
-            _ => format!("http://{host}{directory}{}", location.trim_start_matches("./")),
-        };
-        let url: Uri = url.parse().ok()?;
-        let address = self.address.ip().to_string();
-        let is_local = [host, "localhost", "127.0.0.1", address.as_str()].contains(&url.host()?);
+    fn local_path(&self, path: &str, location: &HeaderValue) -> Option<String> {
+        let base = format!("http://localhost{}", escape(path.as_ref()));
+        let reference = escape(location.as_ref());
+        let url = UriReferenceStr::new(&reference)
+            .ok()?
+            .resolve_against(UriAbsoluteStr::new(&base).ok()?);
+        let url: Uri = url.to_string().parse().ok()?;
+        let (host, address) = (url.host()?, self.address.ip().to_string());
+        let own = [self.options.host.split(':').next()?, "localhost", "127.0.0.1", &address];
+        let is_local = own.iter().any(|it| it.eq_ignore_ascii_case(host));
         let next = url.path_and_query()?.to_string();
         (is_local && url.scheme_str() == Some("http")).then_some(next)
     }
+}
+
+/// Removes the fragment of a reference, and escapes what RFC 3986 forbids but applications send, as in `?tags[]=a`.
+fn escape(reference: &[u8]) -> String {
+    let reference = reference.split(|byte| *byte == b'#').next().unwrap_or_default();
+    let escaped = reference.iter().enumerate().map(|(at, &byte)| match reference[at..] {
+        [b'%', high, low, ..] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => '%'.into(),
+        _ if byte.is_ascii_graphic() && !br#""%<>[\]^`{|}"#.contains(&byte) => {
+            char::from(byte).into()
+        }
+        _ => percent_encode_byte(byte).to_owned(),
+    });
+    escaped.collect()
 }

@@ -121,6 +121,48 @@ async fn the_client_follows_redirects_only_within_the_application() {
     }
 }
 
+#[tokio::test]
+async fn a_redirect_is_resolved_as_rfc_3986_says() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let options: HttpOptions = serde_json::from_value(json!({})).unwrap();
+    let connector = options.own_connector(&[]).unwrap();
+    let mut client = connector.connect(address, Duration::from_mins(1)).await.unwrap();
+    let answer = async |head: &str| {
+        let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
+        let request = lines.next_line().await.unwrap().unwrap();
+        while lines.next_line().await.unwrap().is_some_and(|it| !it.is_empty()) {}
+        let response = format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n");
+        lines.into_inner().write_all(response.as_bytes()).await.unwrap();
+        request
+    };
+    let request = Invocation {
+        f: Function::named("request"),
+        key: "http:/a/shop/home?x[]=1".to_owned(),
+        value: Value::Nil,
+    };
+    for (location, path) in [
+        ("../orders", "/a/orders"),
+        ("../../../orders", "/orders"),
+        ("./", "/a/shop/"),
+        ("..", "/a/"),
+        ("/b/./c/../orders", "/b/orders"),
+        ("?q", "/a/shop/home?q"),
+        ("#top", "/a/shop/home?x%5B%5D=1"),
+        ("cart?next=../b#top", "/a/shop/cart?next=../b"),
+        ("//localhost:8080/b/../orders", "/orders"),
+        ("HTTP://LOCALHOST?q", "/?q"),
+        ("/café 100%/a%20b", "/caf%C3%A9%20100%25/a%20b"),
+    ] {
+        let server = async {
+            answer(&format!("302 Found\r\nLocation: {location}")).await;
+            tokio::time::timeout(Duration::from_mins(1), answer("200 OK")).await.expect(location)
+        };
+        let (_, followed) = tokio::join!(client.invoke(&request), server);
+        assert_eq!(followed, format!("GET {path} HTTP/1.1"), "{location}");
+    }
+}
+
 #[test]
 fn options_that_give_no_request_are_refused() {
     for options in [
