@@ -12,6 +12,9 @@ use http::{HeaderValue, Method, Request, Response, request};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::client::conn::http1::SendRequest;
 use jiff::Timestamp;
+use quick_xml::Reader;
+use quick_xml::escape::unescape;
+use quick_xml::events::Event;
 
 use super::signature::{Credentials, encode};
 use crate::Login;
@@ -62,10 +65,10 @@ impl Error {
 
     fn from_response(response: &Response<Bytes>) -> Error {
         let body = String::from_utf8_lossy(response.body());
-        let message = texts_of(&body, "Message").first().copied().unwrap_or(&body);
+        let message = text_of(&body, "Message").unwrap_or_else(|| body.to_string());
         Error::Refused {
             status: response.status().as_u16(),
-            code: texts_of(&body, "Code").concat(),
+            code: text_of(&body, "Code").unwrap_or_default(),
             message: format!("{message:.200}"),
         }
     }
@@ -80,8 +83,8 @@ pub(super) struct Entry {
 
 impl Entry {
     fn parse(xml: &str) -> Option<Entry> {
-        let name = texts_of(xml, "Key").first()?.rsplit('/').next()?.to_owned();
-        let size = texts_of(xml, "Size").first().and_then(|it| it.parse().ok());
+        let name = text_of(xml, "Key")?.rsplit('/').next()?.to_owned();
+        let size = text_of(xml, "Size").and_then(|it| it.parse().ok());
         Some(Entry { name, size })
     }
 }
@@ -164,11 +167,11 @@ impl Bucket {
             };
             let response = self.send(Request::get(uri), String::new()).await?;
             let page = String::from_utf8_lossy(response.body());
-            entries.extend(page.split("</Contents>").filter_map(Entry::parse));
-            let is_whole = page.contains("</ListBucketResult>");
-            match texts_of(&page, "IsTruncated")[..] {
-                ["false"] if is_whole => return Ok(entries),
-                ["true"] if is_whole && entries.last().map(|it| &it.name) > previous.as_ref() => {}
+            let listing = elements(&page, "ListBucketResult").concat();
+            entries.extend(elements(&listing, "Contents").iter().filter_map(|it| Entry::parse(it)));
+            match text_of(&listing, "IsTruncated").as_deref() {
+                Some("false") => return Ok(entries),
+                Some("true") if entries.last().map(|it| &it.name) > previous.as_ref() => {}
                 _ => return Err(Error::unexpected("an incomplete listing")),
             }
         }
@@ -234,12 +237,27 @@ fn expected_region(response: &Response<Bytes>) -> Option<String> {
         return None;
     }
     let body = String::from_utf8_lossy(response.body());
-    let is_refused = texts_of(&body, "Code") == ["AuthorizationHeaderMalformed"];
-    let region = texts_of(&body, "Region").concat();
+    let is_refused = text_of(&body, "Code")? == "AuthorizationHeaderMalformed";
+    let region = text_of(&body, "Region")?;
     (is_refused && !region.is_empty()).then_some(region)
 }
 
-/// Returns the text of each XML element `name`, with its entities left escaped.
-fn texts_of<'a>(xml: &'a str, name: &str) -> Vec<&'a str> {
-    xml.split('<').filter_map(|it| it.strip_prefix(name)?.strip_prefix('>')).collect()
+/// Returns the content of each complete XML element `name`, up to the first syntax error.
+fn elements(xml: &str, name: &str) -> Vec<String> {
+    let mut reader = Reader::from_str(xml);
+    let next = || loop {
+        match reader.read_event().ok()? {
+            Event::Start(tag) if tag.local_name().as_ref() == name.as_bytes() => {
+                return Some(reader.read_text(tag.name()).ok()?.decode().ok()?.into_owned());
+            }
+            Event::Eof => return None,
+            _ => {}
+        }
+    };
+    std::iter::from_fn(next).collect()
+}
+
+/// Returns the text of the first XML element `name`, with its entities replaced.
+fn text_of(xml: &str, name: &str) -> Option<String> {
+    Some(unescape(elements(xml, name).first()?).ok()?.into_owned())
 }
