@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use anstream::{AutoStream, ColorChoice};
 use anyhow::Context;
 use results::{Style, printable};
 
@@ -36,15 +37,27 @@ pub(super) fn release_text(needed: bool) -> Result<(), Failure> {
     texts.iter().flatten().try_for_each(|it| say(it))
 }
 
-/// Returns the style for standard output: on a terminal as wide as it is, and coloured unless
-/// `NO_COLOR` is set; otherwise plain.
+/// Turns off all colours, also those of `--help`, under `TERM=dumb`. `anstream` alone keeps them if `CI` is set.
+pub(super) fn respect_dumb_terminal() {
+    if std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
+        ColorChoice::Never.write_global();
+    }
+}
+
+/// Whether standard output is a terminal, and neither `NO_COLOR` nor `TERM` forbids colours.
+fn takes_colours() -> bool {
+    io::stdout().is_terminal() && AutoStream::choice(&io::stdout()) != ColorChoice::Never
+}
+
+/// Returns the style for standard output: on a terminal as wide as it is, and coloured if it takes
+/// colours; otherwise plain.
 pub(crate) fn style() -> Style {
     if !io::stdout().is_terminal() || IS_RESERVED.load(Relaxed) {
         return Style::PLAIN;
     }
     let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
     let style = columns.map_or(Style::PLAIN, |columns| Style::PLAIN.within(columns));
-    if std::env::var_os("NO_COLOR").is_none() { style.coloured() } else { style }
+    if takes_colours() { style.coloured() } else { style }
 }
 
 /// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
@@ -62,7 +75,7 @@ pub(crate) fn say(text: &str) -> Result<(), Failure> {
 
 /// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
 pub(super) fn print_data(text: &str) -> Result<(), Failure> {
-    say_verbatim(&printable::for_log(text, io::stdout().is_terminal()))
+    say_verbatim(&printable::for_log(text, takes_colours()))
 }
 
 /// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.

@@ -36,7 +36,7 @@ pub fn lines(text: &str) -> String {
 /// escape sequences of schism's own output stay. Known secrets are masked.
 pub fn for_log(text: &str, keeps_colours: bool) -> String {
     let is_colour = |rest: &str| {
-        ["[0m", "[1m", "[2m", "[1;31m", "[1;32m", "[1;33m"].iter().any(|it| rest.starts_with(it))
+        ["[0m", "[1m", "[2m", "[31m", "[32m", "[33m"].iter().any(|it| rest.starts_with(it))
     };
     let masked = secrets::mask(text);
     let mut pieces = masked.split('\x1b');

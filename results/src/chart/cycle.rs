@@ -15,7 +15,7 @@ use crate::counterexample::cycle::{Cycle, Member};
 use crate::counterexample::witness::SHOWN;
 use crate::text::plain::shorten;
 use crate::text::transaction::{self, Part};
-use crate::text::{quantity, wording};
+use crate::text::{columns, quantity, wording};
 
 /// Largest number of steps in a box, without the counts of those left out.
 const STEPS: usize = 5;
@@ -141,7 +141,7 @@ fn note(operation: &Operation) -> String {
         _ if operation.is_ok() => String::new(),
         outcome => format!(" → {outcome}"),
     };
-    let room = LONGEST_NOTE.saturating_sub(process.len() + outcome.chars().count() + 2).max(3);
+    let room = LONGEST_NOTE.saturating_sub(process.len() + columns::width(&outcome) + 2).max(3);
     let node = operation.node.as_deref().map(|node| format!(" @{}", shorten(node, room)));
     format!("{process}{}{outcome}", node.unwrap_or_default())
 }

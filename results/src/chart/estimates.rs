@@ -4,6 +4,7 @@ use itertools::Itertools as _;
 
 use super::curves::{Axis, Curve, draw_curves, position};
 use super::svg::Anchor;
+use crate::text::columns;
 
 /// The room that a label takes, and each of its characters.
 const CHARACTER_WIDTH: f64 = 5.5;
@@ -30,7 +31,7 @@ pub(crate) fn estimates(
 ) -> String {
     let mut svg = draw_curves(x, y, predictions);
     let place = |point| position(x, y, point);
-    let longest = estimates.iter().map(|it| it.label.chars().count()).max().unwrap_or(0);
+    let longest = estimates.iter().map(|it| columns::width(&it.label)).max().unwrap_or(0);
     let label_width = (longest + 2) as f64 * CHARACTER_WIDTH;
     let mut taken = Vec::new();
     let mut labels = Vec::new();

@@ -12,6 +12,7 @@ use super::svg::{Anchor, Rect, Svg};
 use super::{LEFT, WIDTH};
 use crate::counterexample::witness::{Layout, Row};
 use crate::faults::windows::in_force;
+use crate::text::columns;
 use crate::text::quantity;
 use crate::text::transaction;
 use crate::text::wording;
@@ -131,7 +132,7 @@ impl Lanes {
 /// Returns the left and right edge of an operation, including its label.
 fn extent(row: &Row<'_>, warp: &TimeScale) -> (f64, f64) {
     let (left, right) = bar(row, warp);
-    let label = label(row).chars().count() as f64 * LETTER;
+    let label = columns::width(&label(row)) as f64 * LETTER;
     (left.min(RIGHT_EDGE - label), right.max(left + label) + 6.0)
 }
 
@@ -154,7 +155,7 @@ fn label(row: &Row<'_>) -> String {
 fn draw_operation(svg: &mut Svg, warp: &TimeScale, row: &Row<'_>, top: f64) {
     let (left, right) = bar(row, warp);
     let words = label(row);
-    let width = words.chars().count() as f64 * LETTER;
+    let width = columns::width(&words) as f64 * LETTER;
     let (x, anchor) =
         if left + width > RIGHT_EDGE { (RIGHT_EDGE, Anchor::End) } else { (left, Anchor::Start) };
     let operation = row.operation;
@@ -203,7 +204,7 @@ fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {
         let band = Rect { x: left, y: TOP - 4.0, width: right - left, height: height + 4.0 };
         svg.rect("band", band, Some(&told));
         let words = wording::fault_title(fault);
-        let right = left + 4.0 + words.chars().count() as f64 * LETTER;
+        let right = left + 4.0 + columns::width(&words) as f64 * LETTER;
         if left >= taken && right <= WIDTH {
             svg.text("band-number", (left + 4.0, TOP - 10.0), Anchor::Start, &words);
             taken = right + 8.0;
@@ -224,7 +225,7 @@ fn draw_axis(svg: &mut Svg, warp: &TimeScale, layout: &Layout<'_>, y: f64) {
             0 => format!("{} ms", quantity::milliseconds(origin)),
             since => format!("+{}", quantity::microseconds(since.div_ceil(1000))),
         };
-        let half = words.chars().count() as f64 * LETTER / 2.0;
+        let half = columns::width(&words) as f64 * LETTER / 2.0;
         let x = x.max(LEFT + half - 16.0);
         // Two ticks with the same text would suggest that the events are simultaneous.
         if x - half >= taken && x + half <= WIDTH && words != last {

@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use askama::Template;
 use checker::{ClientOrder, Finding, Isolation, Level, Verdict};
 
-use crate::text::columns::align_columns;
+use crate::text::columns::{align_columns, width};
 use crate::text::plain::{Style, fill, replace_control_characters};
 use crate::text::wording;
 
@@ -83,7 +83,7 @@ impl LevelTable {
         }
         let name_columns = self.rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
         let room = style.columns().saturating_sub(2 + name_columns) / 3 - 2;
-        let has_room = self.cells().all(|cell| cell.text.chars().count() <= room);
+        let has_room = self.cells().all(|cell| width(&cell.text) <= room);
         let row = |name: &str, cells: [String; 3]| [&[name.to_owned()], &cells[..]].concat();
         let mut lines = vec![
             row("", ORDERS.map(|(order, _)| order.to_owned())),

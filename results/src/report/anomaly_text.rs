@@ -9,13 +9,13 @@ use crate::counterexample::context::KeyContext;
 use crate::counterexample::cycle::{self, Cycle, Edge};
 use crate::counterexample::explanation;
 use crate::counterexample::witness::{Layout, Row};
-use crate::text::columns::align_columns;
+use crate::text::columns::{align_columns, pad, width};
 use crate::text::plain::{Style, fill, replace_control_characters, shorten};
 use crate::text::{quantity, wording};
 
 pub(super) const IN_MEMORY: &str = "writing to a string cannot fail";
 
-/// Largest number of characters of a summary or an explanation.
+/// Largest number of columns of a summary or an explanation.
 const PARAGRAPH_CHARS: usize = 8_000;
 
 /// Smallest number of columns to which a transaction is wrapped to make room for the bars.
@@ -57,10 +57,10 @@ pub(super) fn context_text(context: &KeyContext, style: Style) -> String {
 /// Renders a line for each edge of a cycle, and then `conclusion`.
 fn edges_text(cycle: &Cycle<'_>, conclusion: &str, place: &str, style: Style) -> String {
     let mut text = style.wrap("  ", cycle::INTRODUCTION);
-    let widest = cycle.listed().iter().map(|edge| edge.arrow.chars().count()).max().unwrap_or(0);
+    let widest = cycle.listed().iter().map(|edge| width(&edge.arrow)).max().unwrap_or(0);
     for Edge { arrow, dependency, .. } in cycle.listed() {
         let because = paragraph(&dependency.because);
-        let line = style.wrap(&format!("    {arrow:widest$}  "), &because);
+        let line = style.wrap(&format!("    {}  ", pad(arrow, widest)), &because);
         text.push_str(&line.replacen(arrow, &style.bold(arrow), 1));
     }
     text.extend(cycle.left_out(place).map(|more| style.wrap("    ", &more)));
@@ -106,14 +106,13 @@ fn with_wrapped_transactions(
 ) -> Vec<[String; 7]> {
     const OPERATION: usize = 3;
     const BAR: usize = 6;
-    let width =
-        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let others: usize = (0..BAR).filter(|it| *it != OPERATION).map(|it| width(it) + 2).sum();
+    let widest = |column: usize| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0);
+    let others: usize = (0..BAR).filter(|it| *it != OPERATION).map(|it| widest(it) + 2).sum();
     let mut room = columns.saturating_sub(2 + others);
     let words = layout.rows.iter().filter_map(Row::words).flatten();
-    let longest_word = words.map(|word| word.chars().count()).max().unwrap_or(0);
-    let needed = width(OPERATION).min(NARROWEST_TRANSACTION).max(longest_word);
-    match room.checked_sub(width(BAR) + 2) {
+    let longest_word = words.map(|word| width(&word)).max().unwrap_or(0);
+    let needed = widest(OPERATION).min(NARROWEST_TRANSACTION).max(longest_word);
+    match room.checked_sub(widest(BAR) + 2) {
         Some(rest) if rest >= needed => room = rest,
         _ => rows.iter_mut().for_each(|row| row[BAR].clear()),
     }

@@ -32,6 +32,7 @@ use crate::run::load;
 use crate::run::phrases;
 use crate::run::summary::Summary;
 use crate::snapshot::normalized::is_passed_self_check;
+use crate::text::columns::{pad, width};
 use crate::text::plain::{Style, replace_control_characters};
 use crate::text::{quantity, wording};
 
@@ -280,12 +281,12 @@ fn one_line_each(findings: &[Finding], style: Style) -> String {
         .iter()
         .map(|finding| replace_control_characters(&wording::checker(finding)))
         .collect();
-    let widest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let widest = names.iter().map(|name| width(name)).max().unwrap_or(0);
     let mut text = String::new();
     for (finding, name) in findings.iter().zip(&names) {
         let verdict = format!("{:7}", wording::verdict(finding.verdict));
         let line = style.wrap(
-            &format!("  {verdict}  {name:widest$}  "),
+            &format!("  {verdict}  {}  ", pad(name, widest)),
             &paragraph(&wording::summary(finding)),
         );
         text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict, &verdict), 1));

@@ -2,6 +2,9 @@
 
 use std::ops::Range;
 
+use anstream::adapter::strip_str;
+use unicode_width::UnicodeWidthStr;
+
 /// Formats `rows` as lines that begin with `indent`, with two spaces between columns.
 ///
 /// The columns in `right` are right-aligned. Columns without any text are left out, and rows may differ in length.
@@ -24,10 +27,14 @@ pub fn align_columns(indent: &str, rows: &[impl AsRef<[String]>], right: Range<u
     text
 }
 
-fn width(cell: &str) -> usize {
-    let colours = cell.split("\u{1b}[").skip(1).filter_map(|rest| rest.split_once('m'));
-    cell.chars().count()
-        - colours.map(|(code, _)| code.chars().count() + "\u{1b}[m".len()).sum::<usize>()
+/// Returns how many columns of a terminal `text` occupies. Colours and combining characters occupy none.
+pub(crate) fn width(text: &str) -> usize {
+    strip_str(text).map(UnicodeWidthStr::width).sum()
+}
+
+/// Appends spaces to `text` until it occupies `columns`.
+pub(crate) fn pad(text: &str, columns: usize) -> String {
+    text.to_owned() + &" ".repeat(columns.saturating_sub(width(text)))
 }
 
 #[cfg(test)]
@@ -40,5 +47,11 @@ mod tests {
         let bold = Style::PLAIN.coloured().bold("a");
         let rows = [["", &bold, "1", "x"], ["", "b →", "22", ""]].map(|it| it.map(str::to_owned));
         assert_eq!(align_columns(" ", &rows, 2..3), format!(" {bold}     1  x\n b →  22\n"));
+    }
+
+    #[test]
+    fn wide_and_combining_characters_keep_columns_aligned() {
+        let rows = [["発送", "|"], ["e\u{301}", "|"], ["abc", "|"]].map(|it| it.map(str::to_owned));
+        assert_eq!(align_columns("", &rows, 0..0), "発送  |\ne\u{301}     |\nabc   |\n");
     }
 }

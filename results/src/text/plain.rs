@@ -1,7 +1,10 @@
 //! Formats text for terminals: wraps paragraphs and adds colours.
 
+use anstyle::AnsiColor;
 use checker::Verdict;
+use unicode_width::UnicodeWidthChar as _;
 
+use crate::text::columns::width;
 use crate::text::printable::is_unprintable;
 
 /// Default width if the output is no terminal, and largest width of a wrapped line.
@@ -39,60 +42,47 @@ impl Style {
 
     /// Formats `text` in bold.
     pub(crate) fn bold(self, text: &str) -> String {
-        self.with("1", text)
+        self.with(anstyle::Style::new().bold(), text)
     }
 
     /// Formats `text` in a dim colour.
     pub(crate) fn dim(self, text: &str) -> String {
-        self.with("2", text)
+        self.with(anstyle::Style::new().dimmed(), text)
     }
 
     /// Formats `text` in bold and in the colour of `verdict`.
     pub(crate) fn verdict(self, verdict: Verdict, text: &str) -> String {
-        let code = match verdict {
-            Verdict::Valid => "1;32",
-            Verdict::Unknown => "1;33",
-            Verdict::Invalid => "1;31",
+        let colour = match verdict {
+            Verdict::Valid => AnsiColor::Green,
+            Verdict::Unknown => AnsiColor::Yellow,
+            Verdict::Invalid => AnsiColor::Red,
         };
-        self.with(code, text)
+        self.with(colour.on_default().bold(), text)
     }
 
-    fn with(self, code: &str, text: &str) -> String {
-        if self.is_coloured { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_owned() }
+    fn with(self, style: anstyle::Style, text: &str) -> String {
+        if self.is_coloured { format!("{style}{text}{style:#}") } else { text.to_owned() }
     }
 
     /// Wraps `text` to the width. The first line begins with `first`, the others with as many spaces. A word longer
     /// than a line gets a line of its own. Lines break only at ASCII spaces, so no-break spaces keep numbers together.
     pub fn wrap(self, first: &str, text: &str) -> String {
-        let indent = first.chars().count();
-        let mut lines = first.to_owned();
-        let mut column = indent;
-        for word in text.split_ascii_whitespace() {
-            let width = word.chars().count();
-            if column > indent && column + 1 + width > self.columns {
-                lines.push('\n');
-                lines.push_str(&" ".repeat(indent));
-                column = indent;
-            }
-            if column > indent {
-                lines.push(' ');
-                column += 1;
-            }
-            lines.push_str(word);
-            column += width;
-        }
-        lines.push('\n');
-        lines
+        let indent = width(first);
+        let lines = fill(text.split_ascii_whitespace(), self.columns.saturating_sub(indent));
+        format!("{first}{}\n", lines.join(&format!("\n{:indent$}", "")))
     }
 }
 
-/// Joins `words` to lines of at most `width` characters. A longer word gets a line of its own.
-pub(crate) fn fill(words: impl IntoIterator<Item = impl AsRef<str>>, width: usize) -> Vec<String> {
+/// Joins `words` to lines of at most `columns`. A longer word gets a line of its own.
+pub(crate) fn fill(
+    words: impl IntoIterator<Item = impl AsRef<str>>,
+    columns: usize,
+) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in words {
         let word = word.as_ref();
         match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
+            Some(line) if width(line) + 1 + width(word) <= columns => {
                 line.push(' ');
                 line.push_str(word);
             }
@@ -102,16 +92,32 @@ pub(crate) fn fill(words: impl IntoIterator<Item = impl AsRef<str>>, width: usiz
     lines
 }
 
-/// Replaces the middle of `text` with `…` if it has more than `most` characters. *Requires* `most > 0`.
+/// Replaces the middle of `text` with `…` if it occupies more than `most` columns. *Requires* `most > 0`.
 pub(crate) fn shorten(text: &str, most: usize) -> String {
-    if text.chars().count() <= most {
+    if fitting(text.chars(), most) == text.len() {
         return text.to_owned();
     }
     // A secret that was cut would not be recognized later.
     let text = secrets::mask(text);
-    let length = text.chars().count();
-    let (head, tail) = ((most - 1) / 2, most / 2);
-    text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail)).collect()
+    let (head, rest) = text.split_at(fitting(text.chars(), (most - 1) / 2));
+    let tail = &rest[rest.len() - fitting(rest.chars().rev(), most / 2)..];
+    format!("{head}…{}", tail.trim_start_matches(|it: char| it.width() == Some(0)))
+}
+
+/// Returns how many bytes of `characters` fit into `columns`.
+fn fitting(characters: impl Iterator<Item = char>, columns: usize) -> usize {
+    /// Also limits a text that consists of combining characters.
+    const CHARACTERS_PER_COLUMN: usize = 4;
+    let mut used = 0;
+    let fits = |character: &char| {
+        used += character.width().filter(|_| !is_unprintable(*character)).unwrap_or(1);
+        used <= columns
+    };
+    characters
+        .take(columns.saturating_mul(CHARACTERS_PER_COLUMN))
+        .take_while(fits)
+        .map(char::len_utf8)
+        .sum()
 }
 
 /// Replaces control characters except line feeds, because replies of the store must not control the terminal.
@@ -138,11 +144,25 @@ mod tests {
     }
 
     #[test]
+    fn wide_and_combining_characters_are_wrapped_and_shortened_by_columns() {
+        assert_eq!(fill(["発送", "完了", "a"], 8), ["発送", "完了 a"]);
+        assert_eq!(
+            Style::PLAIN.within(40).wrap("発 ", &"完了 ".repeat(8)).lines().nth(1),
+            Some("   完了")
+        );
+        assert_eq!(shorten("発送が完了した", 9), "発送…した");
+        let accents = |count| "e\u{301}".repeat(count);
+        assert_eq!(shorten(&accents(5), 5), accents(5));
+        assert_eq!(shorten(&accents(6), 5), format!("{0}…{0}", accents(2)));
+        assert!(shorten(&"\u{301}".repeat(1000), 5).len() < 100);
+    }
+
+    #[test]
     fn colours_are_only_where_they_are_wanted() {
         assert_eq!(Style::PLAIN.verdict(Verdict::Invalid, "no"), "no");
         assert_eq!(
             Style::PLAIN.coloured().verdict(Verdict::Invalid, "no"),
-            "\u{1b}[1;31mno\u{1b}[0m"
+            "\u{1b}[1m\u{1b}[31mno\u{1b}[0m"
         );
         assert_eq!(replace_control_characters("a\u{1b}[2Jb"), "a\u{fffd}[2Jb");
     }

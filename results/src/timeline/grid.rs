@@ -14,6 +14,7 @@ use super::sample::Window;
 use super::tile::Tile;
 use super::witnesses::Roles;
 use crate::faults::kind_class;
+use crate::text::columns;
 use crate::text::quantity;
 
 /// Rows of an event of the nemesis, and of the margins into which operations from outside the window reach.
@@ -143,6 +144,6 @@ fn columns(drawn: &[&Operation]) -> Vec<(u32, String)> {
 
 /// Returns a width in which three of four labels fit on a line, within limits.
 fn width(tiles: &[Tile]) -> usize {
-    let lengths = tiles.iter().map(|tile| tile.label.chars().count());
+    let lengths = tiles.iter().map(|tile| columns::width(&tile.label));
     lengths.sorted().nth(tiles.len() * 3 / 4).unwrap_or(0).clamp(15, 34)
 }

@@ -201,7 +201,7 @@ fn an_unknown_verdict_says_what_was_not_judged() {
 fn colours_change_no_word() {
     let painted = on_terminal(&stale_read(), Style::PLAIN.coloured());
     let mut plain = painted.clone();
-    for code in ["0", "1", "2", "1;31", "1;32", "1;33"] {
+    for code in ["0", "1", "2", "31", "32", "33"] {
         plain = plain.replace(&format!("\u{1b}[{code}m"), "");
     }
     assert_ne!(painted, plain);

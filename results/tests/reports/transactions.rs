@@ -96,7 +96,7 @@ fn levels_and_transactions_fit_the_terminal() {
 #[test]
 fn colours_move_no_column() {
     let mut text = findings_text(&samples(), &[], Style::PLAIN.coloured());
-    for code in ["0", "1", "2", "1;31", "1;32", "1;33"] {
+    for code in ["0", "1", "2", "31", "32", "33"] {
         text = text.replace(&format!("\u{1b}[{code}m"), "");
     }
     assert_eq!(text, on_terminal(&samples()));

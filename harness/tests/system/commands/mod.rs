@@ -19,3 +19,4 @@ mod scale;
 mod security;
 mod snapshots;
 mod store;
+mod text;

@@ -9,6 +9,7 @@ use std::fmt::{Display, Formatter};
 use checker::{Function, Operation, Value};
 
 use super::{LONGEST_SCALAR, bare, keyword, name};
+use crate::text::columns;
 use crate::text::plain::shorten;
 
 /// Largest number of characters for the elements of a list. The last element is shown in any case.
@@ -104,7 +105,7 @@ fn list(elements: &[impl Display]) -> String {
     let (mut shown, mut width) = (Vec::new(), 0);
     for element in elements.iter().rev() {
         let text = shorten(&element.to_string(), LONGEST_SCALAR);
-        width += text.chars().count() + 1;
+        width += columns::width(&text) + 1;
         if width > LONGEST_LIST + 1 && !shown.is_empty() {
             shown.push("…".to_owned());
             break;
