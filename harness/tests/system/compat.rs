@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use harness::plan::Plan;
 use itertools::Itertools as _;
+use results::bench::Bench;
+use results::sweep::Sweep;
 
 use crate::require;
 use crate::workspace::{Workspace, assert_has, expect, project};
@@ -72,6 +74,34 @@ fn a_result_is_merged_into_the_newest_format() {
         expect(here.command("merge --results all").arg(fixture(release, "results")), 1);
         assert_has(&here.read("all/batch.json"), r#""format": 5"#);
     }
+}
+
+#[test]
+fn each_format_of_sweeps_and_benchmarks_is_read() {
+    let read = |folder, name| fs::read_to_string(fixture(folder, name)).unwrap();
+    for folder in ["sweep-format-1", "sweep-format-2"] {
+        let sweep: Sweep = serde_json::from_str(&read(folder, Sweep::FILE)).unwrap();
+        assert_eq!([&sweep.faults[0].name, &sweep.cells[0].fault], ["partition"; 2]);
+        assert!(sweep.cells[0].properties.iter().any(|it| it.name == "lost-writes"));
+    }
+    for folder in ["bench-format-1", "4289224/bench", "bench-format-2"] {
+        let bench: Bench = serde_json::from_str(&read(folder, Bench::FILE)).unwrap();
+        assert!(!bench.run.network_mode.is_empty() && !bench.steps.is_empty());
+    }
+}
+
+#[test]
+fn the_newest_formats_of_plans_batches_and_explorations_are_read() {
+    let plan = |path| Plan::parse("plan", &fs::read_to_string(path).unwrap()).unwrap();
+    assert_eq!(
+        plan(fixture("plan-format-2", "plan.yaml")),
+        plan(fixture("4289224", "plans/renamed-faults.yaml"))
+    );
+    assert_has(
+        &copy_of(&fixture("batch-format-5", "")).schism("merge . --results all", 0).out,
+        "1 valid",
+    );
+    copy_of(&fixture("explore-format-3", "")).schism("explore --resume . --time-limit 0s", 0);
 }
 
 #[test]
