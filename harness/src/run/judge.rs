@@ -167,9 +167,9 @@ mod tests {
 
     #[test]
     fn a_run_with_a_fault_that_left_no_evidence_is_unknown() {
-        let bit = ",\"bit\":true";
+        let bit = ",\"took effect\":true";
         assert_eq!(faults([bit, bit]), Verdict::Valid);
-        assert_eq!(faults([bit, ",\"bit\":false"]), Verdict::Unknown);
+        assert_eq!(faults([bit, ",\"took effect\":false"]), Verdict::Unknown);
         assert_eq!(faults(["", bit]), Verdict::Unknown);
     }
 

@@ -84,11 +84,11 @@ fn a_node_that_ends_by_itself_is_a_violation_whatever_is_done_to_it_later() {
     let exit = fs::read_to_string(directory.join("nodes/n2/exit")).unwrap();
     assert!(exit.contains("SIGABRT"), "{exit}");
     assert!(
-        !history.contains("\"bit\":true"),
+        !history.contains("\"took effect\":true"),
         "no fault may count the end of a node that was already gone as its effect"
     );
     assert!(
-        history.contains("\"at rest\":false"),
+        history.contains("\"quiescent\":false"),
         "a cluster without n2 must not count as at rest"
     );
 }
@@ -111,11 +111,9 @@ fn a_node_that_lost_its_disk_and_does_not_come_back_is_a_violation_and_is_not_wa
     let (child, directory) = start(&workspace, &run, &UNLUCKY.replace("- kill:", "- wipe:"));
     fs::write(directory.join("nodes/n2/node.yaml"), "what a node cannot read").unwrap();
     let history = assert_blames_n2(child, &directory, &workspace);
-    let wipe = |line: &&str| line.contains("\"kind\":\"wipe\"") && line.contains("\"bit\":true");
+    let wipe =
+        |line: &&str| line.contains("\"kind\":\"wipe\"") && line.contains("\"took effect\":true");
     let end = history.lines().find(wipe).unwrap();
     assert!(end.contains("\"caught up\":\"never: it does not answer"), "{end}");
-    assert!(
-        history.contains("\"called off\":\"n2 has not caught up"),
-        "no second disk may be lost"
-    );
+    assert!(history.contains("\"cancelled\":\"n2 has not caught up"), "no second disk may be lost");
 }

@@ -56,7 +56,7 @@ fn a_healthy_cluster_under_every_fault_is_valid_and_leaves_a_whole_run_behind() 
         assert!(length.is_ok_and(|length| length > 0), "{name} is missing or empty");
     }
     let history = std::fs::read_to_string(run.join("history.jsonl")).expect("a history");
-    let bites = history.lines().filter(|line| line.contains("\"bit\":true")).count();
+    let bites = history.lines().filter(|line| line.contains("\"took effect\":true")).count();
     assert!(bites >= 5, "only {bites} faults left evidence");
     assert_has(&text, "--seed 11");
 }
@@ -218,7 +218,7 @@ fn what_one_disk_alone_acknowledged_is_lost_with_it_and_the_wipe_leaves_its_evid
     let history = std::fs::read_to_string(run.join("history.jsonl")).expect("a history");
     let wipes: Vec<&str> = history
         .lines()
-        .filter(|line| line.contains("\"kind\":\"wipe\"") && line.contains("\"bit\":true"))
+        .filter(|line| line.contains("\"kind\":\"wipe\"") && line.contains("\"took effect\":true"))
         .collect();
     assert!(!wipes.is_empty(), "no wipe left evidence:\n{text}");
     for wipe in wipes {
