@@ -57,10 +57,13 @@ pub fn rename_keys(fields: &mut Fields, renames: &Renames) {
 
 /// Gives today's name to a string, or to each string of a list.
 pub fn rename_value(value: Option<&mut Value>, renames: &Renames) {
+    let Some(value) = value else { return };
     match value {
-        Some(Value::String(name)) => *name = current_name(renames, name).to_owned(),
-        Some(Value::Array(names)) => {
-            names.iter_mut().for_each(|it| rename_value(Some(it), renames))
+        Value::String(name) => *name = current_name(renames, name).to_owned(),
+        Value::Array(names) => {
+            for name in names {
+                rename_value(Some(name), renames);
+            }
         }
         _ => {}
     }
@@ -118,7 +121,7 @@ migrate_on_read!(Certificate, |fields| {
 });
 
 fn migrate_evidence(evidence: Option<&mut Value>) {
-    if let Some(Value::Object(evidence)) = evidence {
+    if let Some(evidence) = evidence.and_then(Value::as_object_mut) {
         rename_keys(evidence, &[("called off", FaultWindow::CANCELLED)]);
     }
 }

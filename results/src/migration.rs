@@ -30,11 +30,13 @@ const LABELS: &Renames = &[
 
 migrate_on_read!(RunInfo, |fields| {
     rename_keys(fields, &[("tier", "network_mode")]);
-    migrate_command(fields.get_mut("repeat"));
+    migrate_command(fields);
 });
 
 migrate_on_read!(WorkloadSummary, |fields| {
-    object(fields, "under_faults").into_iter().for_each(|it| rename_keys(it, FAULTS));
+    if let Some(kinds) = object(fields, "under_faults") {
+        rename_keys(kinds, FAULTS);
+    }
 });
 
 migrate_on_read!(ActiveFault, |fields| rename_value(fields.get_mut("kind"), FAULTS));
@@ -60,7 +62,7 @@ migrate_on_read!(Exploration, |fields| {
     for bug in objects(fields.get_mut("bugs")) {
         rename_value(bug.get_mut("anomaly"), ANOMALIES);
         rename_value(bug.get_mut("options"), OPTIONS);
-        migrate_command(bug.get_mut("repeat"));
+        migrate_command(bug);
     }
     if let Some(overlaps) = object(fields, "overlaps") {
         rename_keys(overlaps, FAULTS);
@@ -110,8 +112,8 @@ fn object<'f>(fields: &'f mut Fields, key: &str) -> Option<&'f mut Fields> {
     fields.get_mut(key)?.as_object_mut()
 }
 
-fn migrate_command(command: Option<&mut Value>) {
-    if let Some(Value::String(command)) = command {
+fn migrate_command(fields: &mut Fields) {
+    if let Some(Value::String(command)) = fields.get_mut("repeat") {
         let words = command.split(' ').map(|it| checker::migration::current_name(OPTIONS, it));
         *command = words.collect::<Vec<_>>().join(" ");
     }

@@ -61,7 +61,7 @@ pub(crate) fn fault_rows(summary: &Summary) -> Vec<OperationRow> {
             it.under_faults.iter().partition(|(kind, _)| *kind == NONE);
         let named = none.into_iter().chain(faults);
         named.map(move |(kind, it)| {
-            let during = if kind == NONE { "without faults" } else { &format!("during {}", kind) };
+            let during = if kind == NONE { "without faults" } else { &format!("during {kind}") };
             OperationRow::of(format!("{workload} {during}"), it)
         })
     });

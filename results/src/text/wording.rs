@@ -103,7 +103,7 @@ pub(crate) fn anomaly(anomaly: &Anomaly) -> String {
 /// Returns an empty text if there are none.
 pub(crate) fn more_anomalies(more: &[(&str, usize)], place: &str) -> String {
     let each = |(name, count): &(&str, usize)| match count {
-        1 => format!("1 more {}", name),
+        1 => format!("1 more {name}"),
         _ => format!("{} more {}", quantity::count(*count as u64), plural(name)),
     };
     match more {

@@ -27,6 +27,7 @@ use super::{Failure, command_line, exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Intervals, Options};
+use crate::plan::fault::FaultSpec;
 use crate::plan::seed::Seed;
 use crate::run::bench::{Conclusion, Servers, Session};
 
@@ -271,7 +272,7 @@ fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
 /// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
 fn faults(benchmark: &Benchmark) -> Option<String> {
     let suite = &benchmark.suite;
-    let kinds = suite.faults.iter().map(|it| it.kind()).unique().join(", ");
+    let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");
     let settings =
         serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
     let checksum = settings

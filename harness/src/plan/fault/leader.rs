@@ -179,7 +179,7 @@ mod tests {
                 let aimed = fault.aimed_at(&leader);
                 match &aimed.act {
                     Act::Wipe(node) | Act::Corruption(CorruptionAct { node, .. }) => {
-                        assert_eq!(*node, leader)
+                        assert_eq!(*node, leader);
                     }
                     Act::Kill(nodes) => assert!(nodes.contains(&leader) && nodes.len() == 2),
                     act => {

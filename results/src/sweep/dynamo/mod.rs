@@ -284,7 +284,7 @@ fn gaps(sweep: &Sweep) -> Vec<String> {
     for (problem, cells) in problems {
         let count = counted(cells.len() as u64, "cell");
         let Cell { keyspace, fault, .. } = cells[0];
-        gaps.push(format!("{problem} in {count}, first in {keyspace} (fault: {}).", fault));
+        gaps.push(format!("{problem} in {count}, first in {keyspace} (fault: {fault})."));
     }
     gaps
 }
