@@ -4,6 +4,7 @@
 
 use checker::migrate_on_read;
 use checker::migration::{ANOMALIES, FAULTS, Fields, Renames, objects, rename_keys, rename_value};
+use itertools::Itertools as _;
 use serde_json::Value;
 
 use crate::explore::Exploration;
@@ -28,6 +29,9 @@ const LABELS: &Renames = &[
     ("damaged table", "corrupted SSTable"),
 ];
 
+/// How the entries of the sorted lists in a snapshot begin.
+const SNAPSHOT_LISTS: [&str; 4] = ["  ", "anomaly: ", "known: ", "missing: "];
+
 migrate_on_read!(RunInfo, |fields| {
     rename_keys(fields, &[("tier", "network_mode")]);
     migrate_command(fields);
@@ -44,12 +48,18 @@ migrate_on_read!(ActiveFault, |fields| rename_value(fields.get_mut("kind"), FAUL
 migrate_on_read!(KnownOutcome, rename_anomalies);
 
 migrate_on_read!(Sweep, |fields| {
-    // Since format 2, a column has the name that its table gives it.
     if fields.get("format").is_none_or(|it| it != 1) {
         return;
     }
-    let renames = [COLUMNS, FAULTS].concat();
-    for column in objects(fields.get_mut("faults")) {
+    // The columns of a user's table keep their names, as they do in new sweeps.
+    let columns = objects(fields.get_mut("faults")).collect_vec();
+    let named = |name: &str| columns.iter().find(|it| it.get("name").is_some_and(|it| it == name));
+    let is_renamed = |(former, current): &&(&str, &str)| {
+        let about = named(former).and_then(|it| it.get("about")?.as_str());
+        about.is_some_and(is_built_in) && named(current).is_none()
+    };
+    let renames = COLUMNS.iter().filter(is_renamed).copied().collect_vec();
+    for column in columns {
         rename_value(column.get_mut("name"), &renames);
     }
     for cell in objects(fields.get_mut("cells")) {
@@ -89,18 +99,44 @@ pub fn option_label(label: &str) -> String {
     }
 }
 
-/// Returns a line of a stored snapshot with today's name for its anomaly.
-pub(crate) fn snapshot_line(line: &str) -> String {
-    let renamed = ["  ", "anomaly: ", "known: ", "missing: "].into_iter().find_map(|prefix| {
+/// Returns a stored snapshot with today's names of anomalies, in the order of those names.
+pub(crate) fn snapshot(stored: &str) -> String {
+    let lines = stored.lines().map(snapshot_line).collect_vec();
+    if lines.iter().eq(stored.lines()) {
+        return stored.to_owned();
+    }
+    // An entry is a line with the indented lines of its counterexample.
+    let mut entries = lines.chunk_by(|_, next| next.starts_with("    ")).collect_vec();
+    let list = |entry: &[String]| SNAPSHOT_LISTS.iter().position(|it| entry[0].starts_with(it));
+    for entries in entries.chunk_by_mut(|one, next| list(one).is_some() && list(one) == list(next)) {
+        entries.sort_by_key(|entry| without_count(&entry[0]));
+    }
+    entries.into_iter().flatten().join("\n")
+}
+
+fn snapshot_line(line: &str) -> String {
+    let renamed = SNAPSHOT_LISTS.into_iter().find_map(|prefix| {
         let rest = line.strip_prefix(prefix)?;
         // An entry of the known failures may list several anomalies.
         let is_list = matches!(prefix, "known: " | "missing: ");
         let names = ANOMALIES.iter().filter(|(former, _)| is_list || rest.starts_with(former));
-        let rest =
-            names.fold(rest.to_owned(), |it, (former, current)| it.replacen(former, current, 1));
+        let rest = names.fold(rest.to_owned(), |it, (former, current)| it.replacen(former, current, 1));
         Some(format!("{prefix}{rest}"))
     });
     renamed.unwrap_or_else(|| line.to_owned())
+}
+
+/// Removes the ending ` (3 times)`, which is added after sorting.
+fn without_count(heading: &str) -> &str {
+    let counted = heading.strip_suffix(" times)").and_then(|it| it.rsplit_once(" ("));
+    counted.map_or(heading, |it| it.0)
+}
+
+/// Whether the description of a sweep's column is that of a built-in fault, which ends with its duration.
+fn is_built_in(about: &str) -> bool {
+    let rest = about.trim_end_matches(" It targets the leader.").rsplit_once(", for ").map(|it| it.1);
+    let is_duration = |it: &str| it.parse::<jiff::SignedDuration>().is_ok();
+    about == "The suite has no faults." || rest.and_then(|it| it.strip_suffix('.')).is_some_and(is_duration)
 }
 
 /// Whether a shrunk `plan` failed in none of its runs. `schism shrink` used to save such plans.
@@ -140,15 +176,20 @@ mod tests {
 
     #[test]
     fn a_snapshot_with_a_former_name_matches_only_that_anomaly() {
+        // The other names sort between the former ones and today's.
         let findings = |name: &str| -> [Finding; 1] {
-            let anomaly = json!({"name": name, "counterexample": [], "because": ""});
-            let finding = json!({"checker": "recovery", "verdict": "invalid", "summary": "", "anomalies": [anomaly]});
+            let anomalies = [name, name, "lost acknowledged write", "release of b"]
+                .map(|it| json!({"name": it, "counterexample": [], "because": ""}));
+            let finding = json!({"checker": "recovery", "verdict": "invalid", "summary": "", "anomalies": anomalies});
             [serde_json::from_value(finding).unwrap()]
         };
         for form in [Snapshot::full, Snapshot::outline] {
             for (former, current) in ANOMALIES {
                 let snapshot = form(&findings(current));
-                let stored = snapshot.to_string().replace(current, former);
+                let mut lines = snapshot.to_string().replace(current, former).lines().map(str::to_owned).collect_vec();
+                let first_anomaly = lines.len() - 3;
+                lines[first_anomaly..].sort();
+                let stored = lines.join("\n");
                 assert!(stored.contains(former), "{stored}");
                 assert_eq!(snapshot.diff(&stored), None);
                 assert!(form(&findings("stale read")).diff(&stored).is_some());
@@ -157,16 +198,20 @@ mod tests {
     }
 
     #[test]
-    fn only_a_sweep_of_format_1_has_its_columns_renamed() {
-        let column = |format: u32| {
+    fn only_the_built_in_columns_of_format_1_are_renamed() {
+        let first = |format: u32, names: &[&str], about: &str| {
+            let columns = names.iter().map(|it| json!({"name": it, "about": about})).collect_vec();
             let sweep = json!({
                 "format": format, "repeat": "", "started": "2020-01-01T00:00:00Z", "duration_ms": 0, "jobs": 1,
-                "runs": 0, "missing_runs": 0, "configurations": [], "cells": [],
-                "faults": [{"name": "cut", "about": ""}],
+                "runs": 0, "missing_runs": 0, "configurations": [], "cells": [], "faults": columns,
             });
             serde_json::from_value::<Sweep>(sweep).unwrap().faults.remove(0).name
         };
-        assert_eq!([column(1), column(2)], ["partition", "cut"]);
+        let built_in = "The network is partitioned, for 1.5s. It targets the leader.";
+        assert_eq!(first(1, &["cut"], built_in), "partition");
+        assert_eq!(first(2, &["cut"], built_in), "cut");
+        assert_eq!(first(1, &["cut"], "One node is cut off, for good."), "cut");
+        assert_eq!(first(1, &["cut", "partition"], built_in), "cut");
     }
 
     #[test]

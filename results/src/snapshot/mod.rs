@@ -115,7 +115,7 @@ impl Snapshot {
         let normalize = |text: &str| {
             text.trim_end().lines().flat_map(|it| [it.trim_end(), "\n"]).collect::<String>()
         };
-        let expected = normalize(&expected.lines().map(crate::migration::snapshot_line).join("\n"));
+        let expected = normalize(&crate::migration::snapshot(expected));
         let actual = normalize(&self.to_string());
         let diff = similar::TextDiff::from_lines(&expected, &actual);
         (expected != actual)
