@@ -108,7 +108,7 @@ migrate_on_read!(Signature, |fields| rename_value(fields.get_mut("anomaly"), ANO
 migrate_on_read!(FaultWindow, |fields| {
     rename_keys(fields, &[("bit", "took_effect")]);
     rename_value(fields.get_mut("kind"), FAULTS);
-    migrate_evidence(fields.get_mut("evidence"));
+    migrate_evidence(fields.get("kind").cloned().as_ref(), fields.get_mut("evidence"));
 });
 
 migrate_on_read!(Certificate, |fields| {
@@ -120,9 +120,15 @@ migrate_on_read!(Certificate, |fields| {
     }
 });
 
-fn migrate_evidence(evidence: Option<&mut Value>) {
-    if let Some(evidence) = evidence.and_then(Value::as_object_mut) {
-        rename_keys(evidence, &[("called off", FaultWindow::CANCELLED)]);
+fn migrate_evidence(kind: Option<&Value>, evidence: Option<&mut Value>) {
+    let Some(evidence) = evidence.and_then(Value::as_object_mut) else { return };
+    rename_keys(evidence, &[("called off", FaultWindow::CANCELLED)]);
+    // A custom fault may use these words today.
+    if kind.is_some_and(|it| it == "corruption" || it == "file-corruption") {
+        rename_keys(
+            evidence,
+            &[("damaged", "corrupted"), ("on the damaged disk", "on the corrupted disk")],
+        );
     }
 }
 
@@ -132,7 +138,7 @@ pub fn migrate_note(event: &mut Event) {
     let (former, current) = match event.f.name() {
         FaultBegin::NAME | FaultEnd::NAME => {
             rename_value(note.get_mut("kind"), FAULTS);
-            migrate_evidence(note.get_mut("evidence"));
+            migrate_evidence(note.get("kind").cloned().as_ref(), note.get_mut("evidence"));
             ("bit", "took effect")
         }
         Quiesce::NAME => ("at rest", "quiescent"),

@@ -65,6 +65,7 @@ pub use run::summary::{Counts, FunctionSummary, PhaseSummary, Summary, WorkloadS
 pub use run::symptom::{ActiveFault, Symptom};
 pub use snapshot::Snapshot;
 pub use snapshot::normalized::NormalizedFindings;
+pub use text::UPGRADE_HELP;
 pub use text::columns::align_columns;
 pub use text::plain::Style;
 pub use text::printable;

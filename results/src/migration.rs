@@ -108,7 +108,8 @@ pub(crate) fn snapshot(stored: &str) -> String {
     // An entry is a line with the indented lines of its counterexample.
     let mut entries = lines.chunk_by(|_, next| next.starts_with("    ")).collect_vec();
     let list = |entry: &[String]| SNAPSHOT_LISTS.iter().position(|it| entry[0].starts_with(it));
-    for entries in entries.chunk_by_mut(|one, next| list(one).is_some() && list(one) == list(next)) {
+    for entries in entries.chunk_by_mut(|one, next| list(one).is_some() && list(one) == list(next))
+    {
         entries.sort_by_key(|entry| without_count(&entry[0]));
     }
     entries.into_iter().flatten().join("\n")
@@ -120,7 +121,8 @@ fn snapshot_line(line: &str) -> String {
         // An entry of the known failures may list several anomalies.
         let is_list = matches!(prefix, "known: " | "missing: ");
         let names = ANOMALIES.iter().filter(|(former, _)| is_list || rest.starts_with(former));
-        let rest = names.fold(rest.to_owned(), |it, (former, current)| it.replacen(former, current, 1));
+        let rest =
+            names.fold(rest.to_owned(), |it, (former, current)| it.replacen(former, current, 1));
         Some(format!("{prefix}{rest}"))
     });
     renamed.unwrap_or_else(|| line.to_owned())
@@ -134,9 +136,11 @@ fn without_count(heading: &str) -> &str {
 
 /// Whether the description of a sweep's column is that of a built-in fault, which ends with its duration.
 fn is_built_in(about: &str) -> bool {
-    let rest = about.trim_end_matches(" It targets the leader.").rsplit_once(", for ").map(|it| it.1);
+    let rest =
+        about.trim_end_matches(" It targets the leader.").rsplit_once(", for ").map(|it| it.1);
     let is_duration = |it: &str| it.parse::<jiff::SignedDuration>().is_ok();
-    about == "The suite has no faults." || rest.and_then(|it| it.strip_suffix('.')).is_some_and(is_duration)
+    about == "The suite has no faults."
+        || rest.and_then(|it| it.strip_suffix('.')).is_some_and(is_duration)
 }
 
 /// Whether a shrunk `plan` failed in none of its runs. `schism shrink` used to save such plans.
@@ -186,7 +190,12 @@ mod tests {
         for form in [Snapshot::full, Snapshot::outline] {
             for (former, current) in ANOMALIES {
                 let snapshot = form(&findings(current));
-                let mut lines = snapshot.to_string().replace(current, former).lines().map(str::to_owned).collect_vec();
+                let mut lines = snapshot
+                    .to_string()
+                    .replace(current, former)
+                    .lines()
+                    .map(str::to_owned)
+                    .collect_vec();
                 let first_anomaly = lines.len() - 3;
                 lines[first_anomaly..].sort();
                 let stored = lines.join("\n");

@@ -130,7 +130,10 @@ fn known(asked: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
         None => Ok(()),
         Some(name) => {
             let known = known.join(", ");
-            Err(Failure::usage(anyhow::anyhow!("there is no {kind} `{name}`; available: {known}")))
+            Err(Failure::usage(anyhow::anyhow!(
+                "there is no {kind} `{name}`; available: {known}\nhelp: {}",
+                results::UPGRADE_HELP
+            )))
         }
     }
 }

@@ -74,7 +74,6 @@ use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{Failure, exit_code, without_repeated_causes};
 pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
 use self::invocation::{command_line, command_name, default_runs};
-use crate::plan::suite::UPGRADE_HELP;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Jepsen-style testing: run a cluster under faults and check its history
@@ -231,7 +230,7 @@ fn run_command_line() -> u8 {
             let code = if error.use_stderr() { WRONG_USAGE } else { 0 };
             let _ = error.print();
             if matches!(error.kind(), UnknownArgument | InvalidSubcommand | InvalidValue) {
-                print_error(&format!("help: {UPGRADE_HELP}"));
+                print_error(&format!("help: {}", results::UPGRADE_HELP));
             }
             if code == WRONG_USAGE {
                 result::record_wrong_usage(&error.to_string());

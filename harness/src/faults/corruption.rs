@@ -118,7 +118,7 @@ impl FaultAction for Corruption {
                     format!("no file with content matches `{files}`"),
                 );
             }
-            cx.evidence.note("damaged", damage.unwrap_or_else(|| "nothing".to_owned()));
+            cx.evidence.note("corrupted", damage.unwrap_or_else(|| "nothing".to_owned()));
             cx.cluster.restart(self.node()).await?;
         }
         Ok(())

@@ -235,7 +235,7 @@ impl FaultAction for FileCorruption {
         self.is_recovering = change.is_some();
         cx.evidence.set_effective(change.is_some());
         cx.evidence.note(
-            "damaged",
+            "corrupted",
             change.as_deref().unwrap_or("nothing: no matching file could be changed"),
         );
         Healed::restart(from_ref(&self.act.node), cx.cluster).await

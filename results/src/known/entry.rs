@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::message;
+use crate::text::UPGRADE_HELP;
 
 /// At the end of a cause, it matches any text.
 const WILDCARD: &str = "...";
@@ -113,7 +114,9 @@ impl KnownFailure {
                 let nearest = nearest_names(name);
                 return refuse(
                     "anomaly",
-                    format!("no anomaly is called `{name}`; the closest names are {nearest}"),
+                    format!(
+                        "no anomaly is called `{name}`; the closest names are {nearest} ({UPGRADE_HELP})"
+                    ),
                 );
             }
             if let Some(node) = self.message.iter().find(|it| is_node_name(it))

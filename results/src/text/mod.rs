@@ -9,3 +9,6 @@ pub(crate) mod shell;
 pub(crate) mod table;
 pub(crate) mod transaction;
 pub(crate) mod wording;
+
+/// Follows the error for an unknown command, option, key or name.
+pub const UPGRADE_HELP: &str = "if this worked before an upgrade, see CHANGELOG.md";

@@ -17,7 +17,8 @@ fn history(notes: &[(&str, &str, Value)]) -> History {
 #[test]
 fn former_notes_give_todays_faults_and_anomalies() {
     let fault = json!({"fault": 1, "kind": "storm"});
-    let cancelled = json!({"fault": 2, "kind": "damage", "evidence": {"called off": "why"}});
+    let cancelled =
+        json!({"fault": 2, "kind": "damage", "evidence": {"called off": "why", "damaged": "log"}});
     let history = history(&[
         ("invoke", "begin", fault.clone()),
         ("info", "begin", fault),
@@ -29,6 +30,7 @@ fn former_notes_give_todays_faults_and_anomalies() {
     let [first, second] = &history.faults()[..] else { panic!("{:?}", history.faults()) };
     assert_eq!((&*first.kind, first.took_effect), ("crash-loop", true));
     assert_eq!((&*second.kind, second.cancellation()), ("corruption", Some("why")));
+    assert_eq!(second.evidence["corrupted"], "log");
     assert_eq!(history.notes_of::<Crash>().next().unwrap().last_output, "oops");
     assert_eq!(Recovery.check(&history).anomalies[0].name, "convergence timeout");
 }

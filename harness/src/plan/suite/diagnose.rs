@@ -4,15 +4,14 @@ use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 
+use results::UPGRADE_HELP;
+
 use super::ValidationError;
 use super::locate::{Step, locate};
 use super::store_options;
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
-
-/// Follows the error for an unknown command, option, key or value.
-pub(crate) const UPGRADE_HELP: &str = "if this worked before an upgrade, see CHANGELOG.md";
 
 /// Why a suite or a plan was refused.
 #[derive(Debug)]

@@ -61,7 +61,6 @@ use crate::plan::targets::TargetSpec;
 pub use datacentres::Places;
 pub(crate) use datacentres::{known_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-pub(crate) use diagnose::UPGRADE_HELP;
 #[cfg(test)]
 pub(crate) use embedded::smoke_with;
 pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};

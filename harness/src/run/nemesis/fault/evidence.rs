@@ -22,7 +22,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// The name of the measurement which says what a node did on corrupted files.
-    pub(crate) const ON_CORRUPTED_DISK: &str = "on the damaged disk";
+    pub(crate) const ON_CORRUPTED_DISK: &str = "on the corrupted disk";
 
     /// Returns a measurement that proves that the fault took effect.
     pub fn effect(name: &str, value: impl Into<Value>) -> Evidence {
