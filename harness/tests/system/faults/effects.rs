@@ -26,7 +26,7 @@ workloads:
   - workload: { register: { keyspace: register, keys: 20 } }
     clients: 6
     rate: 300
-phases: { warm-up: 500ms, faults: 91s, recovery: 500ms, quiesce: 60s }
+phases: { warm-up: 500ms, faults: 95s, recovery: 500ms, quiesce: 60s }
 faults:
   - partition: { shapes: [isolate], after-operations: 200, lasting: 700ms }
   - impair: { like: slow, at: 1500ms, lasting: 700ms }
@@ -54,7 +54,8 @@ faults:
   - restart: { at: 59s, lasting: 10s }
   - rollback: { nodes: [n3], at: 72s, lasting: 2s }
   - foreign-disk: { nodes: [n1], at: 80s, lasting: 2s }
-  - leftover-node: { nodes: [n2], at: 88s, lasting: 2s }
+  # It starts another cluster and the node, which takes seconds on a busy machine.
+  - leftover-node: { nodes: [n2], at: 88s, lasting: 6s }
 ";
 
 /// The fault that cannot share a suite with lost disks.
