@@ -106,7 +106,8 @@ pub(crate) fn snapshot(stored: &str) -> String {
         return stored.to_owned();
     }
     // An entry is a line with the indented lines of its counterexample.
-    let mut entries = lines.chunk_by(|_, next| next.starts_with("    ")).collect_vec();
+    let mut entries =
+        lines.chunk_by(|_, next| next.starts_with("    ") || next.is_empty()).collect_vec();
     let list = |entry: &[String]| SNAPSHOT_LISTS.iter().position(|it| entry[0].starts_with(it));
     for entries in entries.chunk_by_mut(|one, next| list(one).is_some() && list(one) == list(next))
     {
@@ -183,22 +184,19 @@ mod tests {
         // The other names sort between the former ones and today's.
         let findings = |name: &str| -> [Finding; 1] {
             let anomalies = [name, name, "lost acknowledged write", "release of b"]
-                .map(|it| json!({"name": it, "counterexample": [], "because": ""}));
+                .map(|it| json!({"name": it, "counterexample": [], "because": "why"}));
             let finding = json!({"checker": "recovery", "verdict": "invalid", "summary": "", "anomalies": anomalies});
             [serde_json::from_value(finding).unwrap()]
         };
         for form in [Snapshot::full, Snapshot::outline] {
             for (former, current) in ANOMALIES {
                 let snapshot = form(&findings(current));
-                let mut lines = snapshot
-                    .to_string()
-                    .replace(current, former)
-                    .lines()
-                    .map(str::to_owned)
-                    .collect_vec();
-                let first_anomaly = lines.len() - 3;
-                lines[first_anomaly..].sort();
-                let stored = lines.join("\n");
+                let text = snapshot.to_string().replace(current, former);
+                let lines = text.lines().collect_vec();
+                let mut entries = lines.chunk_by(|_, next| next.starts_with("    ")).collect_vec();
+                let first_anomaly = entries.len() - 3;
+                entries[first_anomaly..].sort();
+                let stored = entries.concat().join("\n");
                 assert!(stored.contains(former), "{stored}");
                 assert_eq!(snapshot.diff(&stored), None);
                 assert!(form(&findings("stale read")).diff(&stored).is_some());
