@@ -200,9 +200,9 @@ fn draw_faults(svg: &mut Svg, warp: &TimeScale, run: Run<'_>, height: f64) {
             continue;
         }
         let (left, right) = (warp.at(begin), warp.at(end));
-        let told = format!("fault {}, {}: {}", fault.name(), fault.kind, fault.description);
+        let tooltip = format!("fault {}, {}: {}", fault.name(), fault.kind, fault.description);
         let band = Rect { x: left, y: TOP - 4.0, width: right - left, height: height + 4.0 };
-        svg.rect("band", band, Some(&told));
+        svg.rect("band", band, Some(&tooltip));
         let words = wording::fault_title(fault);
         let right = left + 4.0 + columns::width(&words) as f64 * LETTER;
         if left >= taken && right <= WIDTH {

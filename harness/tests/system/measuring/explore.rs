@@ -55,9 +55,9 @@ fn explore_until(
 fn a_bug_is_reported_once_and_its_command_shows_it_again() {
     let scratch = Scratch::new();
     scratch.write("mine.yaml", SIBLINGS);
-    let said =
+    let printed =
         scratch.schism("explore mine.yaml --bug context-dropped --seed 1 --jobs 1 --fail-fast", 1);
-    assert!(said.contains("found false sibling (false-siblings, "), "{said}");
+    assert!(printed.contains("found false sibling (false-siblings, "), "{printed}");
 
     let is_shrunk = |it: &Exploration| it.bugs[0].smallest.is_some() && it.bugs[0].runs > 1;
     let (code, found) =
@@ -70,8 +70,8 @@ fn a_bug_is_reported_once_and_its_command_shows_it_again() {
     assert!(!scratch.path(LATEST).join("scratch").exists());
 
     std::fs::rename(scratch.path(LATEST).canonicalize().unwrap(), scratch.path("moved")).unwrap();
-    let said = scratch.schism("explore --resume moved --time-limit 0s", 1);
-    assert!(said.contains(&format!("/moved/{}/smallest.yaml", bug.directory)), "{said}");
+    let printed = scratch.schism("explore --resume moved --time-limit 0s", 1);
+    assert!(printed.contains(&format!("/moved/{}/smallest.yaml", bug.directory)), "{printed}");
     look_at(&scratch.path("moved/report.html"), 0);
 }
 
@@ -101,8 +101,9 @@ fn printed_commands_keep_their_tier_and_paths_with_spaces() {
     let follow = |words: &[String], label: &str, code: i32| {
         let output = scratch.command("").args(words).env_remove("CARGO").output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{words:?}: {output:?}");
-        let said = String::from_utf8(output.stdout).unwrap();
-        let command = said.lines().rev().find_map(|line| line.strip_prefix(label)).expect(&said);
+        let printed = String::from_utf8(output.stdout).unwrap();
+        let command =
+            printed.lines().rev().find_map(|line| line.strip_prefix(label)).expect(&printed);
         assert!(command.ends_with(" --network-mode relays"), "{command}");
         shlex::split(command).unwrap().split_off(1)
     };
@@ -135,9 +136,9 @@ fn a_killed_exploration_resumes_with_all_that_it_had() {
     let (_, first) =
         explore_until(&scratch, "mine.yaml --seed 1", Signal::SIGKILL, |it| it.valid > 0);
     std::fs::remove_file(scratch.path("mine.yaml")).unwrap();
-    let said = scratch.schism(&format!("explore --resume {LATEST} --time-limit 1s"), 0);
-    assert!(said.contains("No bug found") && said.contains("hint-replayed"), "{said}");
-    assert!(said.contains("no run has finished in this invocation"), "{said}");
+    let printed = scratch.schism(&format!("explore --resume {LATEST} --time-limit 1s"), 0);
+    assert!(printed.contains("No bug found") && printed.contains("hint-replayed"), "{printed}");
+    assert!(printed.contains("no run has finished in this invocation"), "{printed}");
     let second = results(&scratch).unwrap();
     assert!(second.duration_ms > first.duration_ms && second.valid == first.valid, "{second:?}");
     assert_eq!(second.overlaps["kill"]["kill"], second.runs());
@@ -150,10 +151,10 @@ fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
     let scratch = Scratch::new();
     let etcd = scratch.schism("suites etcd", 0);
     scratch.write("mine.yaml", &etcd.replace("like: etcd", "like: etcd, program: ./none"));
-    let said = scratch.schism("explore mine.yaml", 255);
-    assert!(said.contains("gave up") && said.contains("./none"), "{said}");
-    let said = scratch.schism(&format!("explore --resume {LATEST}"), 255);
-    assert!(said.contains("gave up") && !said.contains("no run has finished"), "{said}");
+    let printed = scratch.schism("explore mine.yaml", 255);
+    assert!(printed.contains("gave up") && printed.contains("./none"), "{printed}");
+    let printed = scratch.schism(&format!("explore --resume {LATEST}"), 255);
+    assert!(printed.contains("gave up") && !printed.contains("no run has finished"), "{printed}");
     assert!(scratch.schism("explore --resume .", 254).contains("no exploration to resume"));
 }
 

@@ -55,7 +55,7 @@ pub(super) struct PostgresSession {
     /// When the server was last seen to be a replica. `None`: it is the primary.
     replica_at: Option<Instant>,
     /// After this time an impatient client cancels its commit.
-    patience: Option<Duration>,
+    cancel_after: Option<Duration>,
     /// Whether the server has warned that a commit was not replicated.
     is_warned: Arc<AtomicBool>,
 }
@@ -90,7 +90,7 @@ impl PostgresSession {
             None
         };
         let replica_at = is_replica.then(Instant::now);
-        let patience = (connector.server == Protocol::PostgresImpatient).then_some(timeout / 2);
+        let cancel_after = (connector.server == Protocol::PostgresImpatient).then_some(timeout / 2);
         Ok(PostgresSession {
             client,
             read,
@@ -98,7 +98,7 @@ impl PostgresSession {
             select,
             options,
             replica_at,
-            patience,
+            cancel_after,
             is_warned,
         })
     }
@@ -189,8 +189,8 @@ impl PostgresSession {
     ) -> Result<(), Error> {
         attempt.is_commit_sent = true;
         let mut request = std::pin::pin!(request);
-        if let Some(patience) = self.patience {
-            match tokio::time::timeout(patience, &mut request).await {
+        if let Some(cancel_after) = self.cancel_after {
+            match tokio::time::timeout(cancel_after, &mut request).await {
                 Ok(answer) => return answer,
                 // If this fails, the answer will be missing, too.
                 Err(_) => drop(self.client.cancel_token().cancel_query(NoTls).await),
@@ -201,7 +201,7 @@ impl PostgresSession {
 
     /// Classifies the end of a transaction, and rolls back one that the server has aborted.
     async fn finish<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
-        let is_local = self.is_warned.swap(false, Ordering::Acquire) && self.patience.is_none();
+        let is_local = self.is_warned.swap(false, Ordering::Acquire) && self.cancel_after.is_none();
         let error = match result {
             Ok(_) if is_local => return Err(Failure::Unknown(NOT_REPLICATED.to_owned())),
             Ok(value) => return Ok(value),

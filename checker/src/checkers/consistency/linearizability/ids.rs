@@ -43,16 +43,16 @@ impl Key<'_> {
     }
 
     fn twice(&self, first: u32, second: u32) -> Anomaly {
-        let told = [first, second].map(|number| self.ledger.operation(number));
-        let cast = LabelledOperations::new(&told);
+        let pair = [first, second].map(|number| self.ledger.operation(number));
+        let cast = LabelledOperations::new(&pair);
         let because = format!(
             "{} Then {} and {} were both given {}. However ids must be unique: a contradiction.",
             cast.introduction(),
-            cast.label(&told[0]),
-            cast.label(&told[1]),
-            told[0].reply().map(shorten).unwrap_or_default(),
+            cast.label(&pair[0]),
+            cast.label(&pair[1]),
+            pair[0].reply().map(shorten).unwrap_or_default(),
         );
-        let (name, key) = (AnomalyKind::DuplicateId.name().to_owned(), told[0].key.clone());
+        let (name, key) = (AnomalyKind::DuplicateId.name().to_owned(), pair[0].key.clone());
         Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
     }
 }
