@@ -30,7 +30,7 @@ jobs:
     timeout-minutes: 300
     # The findings name releases that Debian 12 packages. Clusters need namespaces and FUSE.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     defaults:
       run:

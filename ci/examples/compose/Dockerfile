@@ -1,7 +1,7 @@
 # An image for nodes of the bundled store, without planted bugs. Its context is the root of the repository.
 
 # The first image needs Rust and a C compiler. The second needs Bash and a glibc that is at least as new.
-ARG BUILD_IMAGE=rust:1.95-bookworm
+ARG BUILD_IMAGE=rust:1.100-bookworm
 ARG RUNTIME_IMAGE=debian:bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use minijinja::value::Serde;
 use minijinja::{Environment, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
@@ -146,7 +147,7 @@ impl Templates {
                 variables.members.iter().chain(&variables.support_nodes).find(|it| it.node == *node)
             });
             members
-                .map(|it| context! { node => it.node, ip => it.ip, port => group.port })
+                .map(|it| context! { node => &it.node, ip => Serde(it.ip), port => group.port })
                 .collect::<Value>()
         };
         let named = groups.iter().filter(|it| !it.name.is_empty());
@@ -160,7 +161,7 @@ impl Templates {
             Some(_) => (variables.home.join(EXEC_SCRIPT), Value::from(ENTRYPOINT)),
             None => ("env".into(), Value::UNDEFINED),
         };
-        let variables = context! { role => group.name, roles, program, clients, exec, entrypoint, ..Value::from_serialize(variables) };
+        let variables = context! { role => &group.name, roles, program, clients => Serde(clients), exec => Serde(exec), entrypoint, ..Value::from(Serde(variables)) };
         Templates { environment: environment(), variables }
     }
 
@@ -190,7 +191,7 @@ impl Templates {
 
     pub(super) fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
-        template.and_then(|it| render(&it, &self.variables)).map_err(|error| {
+        template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
         })
     }

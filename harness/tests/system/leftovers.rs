@@ -22,7 +22,8 @@ use netlink_packet_core::{
 };
 use netlink_packet_netfilter::nftables::{NfTablesMessage, TableMessage};
 use netlink_packet_netfilter::{NetfilterHeader, NetfilterMessage, NetfilterProtoFamily};
-use netlink_sys::{Socket, protocols::NETLINK_NETFILTER};
+use netlink_sys::Socket;
+use nix::libc::NETLINK_NETFILTER;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 

@@ -57,7 +57,7 @@ impl Outputs<'_> {
             open(&path)?.set_len(attributes.size).map(|()| 0o600)
         };
         fs::set_permissions(&path, Permissions::from_mode(attributes.mode & 0o755 | owner?))?;
-        Ok(File::open(path)?.set_modified(attributes.modified.into())?)
+        Ok(File::open(path)?.set_modified(attributes.modified.try_into()?)?)
     }
 
     fn write(&self, relative: &Path, offset: u64, data: &[u8]) -> Result<()> {

@@ -102,7 +102,8 @@ impl Bundle {
                 return Err(refused("pack", &source, error).into());
             }
             let changed = source.metadata().and_then(|it| it.modified());
-            if changed.is_ok_and(|time| time > self.started.into()) {
+            if changed.is_ok_and(|time| Timestamp::try_from(time).is_ok_and(|it| it > self.started))
+            {
                 self.warnings.push(format!("{} has changed since the run", name.display()));
             }
             self.entries.push((name, Content::File(source)));

@@ -110,7 +110,8 @@ pub(crate) fn encode(
 ) -> Result<Vec<u8>, LatencyLogError> {
     let mut bytes = Vec::new();
     let mut serializer = V2DeflateSerializer::new();
-    let started = SystemTime::from(started);
+    let started =
+        SystemTime::try_from(started).map_err(|error| LatencyLogError(error.to_string()))?;
     let mut log = IntervalLogWriterBuilder::new()
         .add_comment("[Histogram log format version 1.3]")
         .with_base_time(started)

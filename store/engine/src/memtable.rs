@@ -148,12 +148,12 @@ impl Memtable {
     /// Ailamaki, Gibbons and Mowry, "Improving Hash Join Performance through Prefetching", ICDE 2004 (group
     /// prefetching).
     pub(super) fn expect(&self, keys: &[&[u8]]) {
-        let hashes: SmallVec<[u64; EXPECTED]> = keys.iter().map(|key| xxh3_64(key)).collect();
+        let hashes: SmallVec<u64, EXPECTED> = keys.iter().map(|key| xxh3_64(key)).collect();
         let state = self.read();
         let places = hashes.iter().filter_map(|hash| state.index.get(*hash));
-        let places: SmallVec<[u32; EXPECTED]> = places.collect();
+        let places: SmallVec<u32, EXPECTED> = places.collect();
         let slots = places.iter().map(|place| &state.slots[*place]);
-        let found: SmallVec<[(&[u8], &[u8]); EXPECTED]> =
+        let found: SmallVec<(&[u8], &[u8]), EXPECTED> =
             slots.map(|slot| (&slot.key[..], slot.value.as_deref().unwrap_or_default())).collect();
         let touched =
             |bytes: &[u8]| bytes.first().copied().unwrap_or(0) ^ bytes.last().copied().unwrap_or(0);

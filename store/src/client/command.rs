@@ -5,7 +5,7 @@
 //! with the error messages of Redis, because some clients examine them.
 
 use bytes::Bytes;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use crate::config::Level;
 use crate::operation::Operation;
@@ -24,9 +24,9 @@ pub use refused::Refused;
 pub(crate) use table::names;
 
 /// The keys of a command, usually one.
-pub type Keys = SmallVec<[Bytes; 1]>;
+pub type Keys = SmallVec<Bytes, 1>;
 /// Keys and their values, usually one pair.
-pub type Pairs = SmallVec<[(Bytes, Bytes); 1]>;
+pub type Pairs = SmallVec<(Bytes, Bytes), 1>;
 
 /// A request that concerns keys or the node. Those that concern only the connection (PING, HELLO,
 /// SELECT, …) are [`ConnectionCommand`]s.
@@ -182,9 +182,9 @@ impl ChangeOfMembers {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Touched<'a> {
     /// Reads these keys, and changes nothing.
-    Read(SmallVec<[&'a [u8]; 1]>),
+    Read(SmallVec<&'a [u8], 1>),
     /// Changes these keys.
-    Written(SmallVec<[&'a [u8]; 1]>),
+    Written(SmallVec<&'a [u8], 1>),
     /// Accesses the node as a whole.
     All,
 }
@@ -208,18 +208,18 @@ impl Command {
             }
             Command::KvGet { key, .. }
             | Command::KvReplica { key }
-            | Command::KvInspect { key } => Touched::Read(smallvec![&key[..]]),
+            | Command::KvInspect { key } => Touched::Read(SmallVec::from([&key[..]])),
             Command::Set { pairs } => {
                 Touched::Written(pairs.iter().map(|(key, _)| &key[..]).collect())
             }
             Command::Delete { keys } => Touched::Written(keys.iter().map(|key| &key[..]).collect()),
             Command::KvPut { key, .. }
             | Command::KvRestore { key, .. }
-            | Command::KvRestoreAt { key, .. } => Touched::Written(smallvec![&key[..]]),
+            | Command::KvRestoreAt { key, .. } => Touched::Written(SmallVec::from([&key[..]])),
             Command::Key(it) if it.operation == Operation::Read => {
-                Touched::Read(smallvec![&it.key[..]])
+                Touched::Read(SmallVec::from([&it.key[..]]))
             }
-            Command::Key(it) => Touched::Written(smallvec![&it.key[..]]),
+            Command::Key(it) => Touched::Written(SmallVec::from([&it.key[..]])),
             Command::KvRoots
             | Command::Scan { .. }
             | Command::KvBackup(_)

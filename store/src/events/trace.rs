@@ -42,7 +42,7 @@ pub fn record_traces_to(path: &Path) -> io::Result<()> {
 /// The responses to one request, encoded as in the file.
 pub(crate) struct Trace {
     kind: RequestKind,
-    responses: SmallVec<[u8; 16]>,
+    responses: SmallVec<u8, 16>,
 }
 
 impl Trace {

@@ -52,7 +52,7 @@ impl ClientHandler {
         }
         // One command is stored inline, because many clients send one at a time.
         let placement = self.coordinator.placement.get();
-        let mut simple = SmallVec::<[Simple<'_>; 1]>::with_capacity(commands.len());
+        let mut simple = SmallVec::<Simple<'_>, 1>::with_capacity(commands.len());
         for command in commands {
             simple.push(self.simple(&placement, command)?);
         }
@@ -60,7 +60,7 @@ impl ClientHandler {
         let Coordinator { replica, stats, clock, nonces, grace, .. } = &*self.coordinator;
         replica.expect_at(simple.iter().map(|it| &it.place));
         let mut replies = Vec::with_capacity(simple.len());
-        let mut writes = SmallVec::<[Overwrite<'_>; 1]>::with_capacity(simple.len());
+        let mut writes = SmallVec::<Overwrite<'_>, 1>::with_capacity(simple.len());
         for Simple { value, spot, place, .. } in &simple {
             let (home, token) = (&**spot.home, spot.token);
             let Some(value) = value else {

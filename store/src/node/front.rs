@@ -115,7 +115,7 @@ impl ClientHandler {
             let keys = touched.iter().flat_map(Touched::keys).copied();
             self.coordinator.replica.expect(keys);
         }
-        let mut begun: SmallVec<[Begun<'_>; 1]> =
+        let mut begun: SmallVec<Begun<'_>, 1> =
             commands.into_iter().map(|command| self.begin(command)).collect();
         if begun.iter().any(Begun::has_queued_writes) {
             // Yields first, so that other tasks can add their writes to the same commit.

@@ -55,14 +55,14 @@ pub(crate) const LOAD: &str = "load";
 pub const LAYOUT: &str = "layout";
 
 /// The storage key of a record, for lookups; most fit inline without an allocation.
-pub type Place = SmallVec<[u8; 64]>;
+pub type Place = SmallVec<u8, 64>;
 
 /// The storage key of the record of `key`, which has this token.
 pub fn place(keyspace: &str, token: Token, key: &[u8]) -> Place {
     let bucket = Bucket::at(token).0.to_be_bytes();
     let mut place = Place::with_capacity(keyspace.len() + key.len() + 4);
     for part in [&[DATA], keyspace.as_bytes(), &[0], &bucket, key] {
-        place.extend_from_slice(part);
+        place.extend(part);
     }
     place
 }

@@ -131,14 +131,14 @@ impl Replica {
             let KeyLocation { home, token } = placement.locate(key);
             layout::place(&home.keyspace, token, key)
         };
-        let places: SmallVec<[Place; 16]> = keys.into_iter().map(place).collect();
+        let places: SmallVec<Place, 16> = keys.into_iter().map(place).collect();
         self.expect_at(places.iter());
     }
 
     /// Prefetches keys whose storage keys are known.
     pub(crate) fn expect_at<'a>(&self, places: impl ExactSizeIterator<Item = &'a Place>) {
         if places.len() > 1 {
-            let places: SmallVec<[&[u8]; 16]> = places.map(|place| &place[..]).collect();
+            let places: SmallVec<&[u8], 16> = places.map(|place| &place[..]).collect();
             self.shared.engine.expect(&places);
         }
     }

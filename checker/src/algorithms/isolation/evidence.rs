@@ -28,7 +28,7 @@ const KEYS_AT_A_TIME: usize = 256;
 #[derive(Clone, Debug)]
 pub(super) struct UnorderedWrite {
     pub(super) writer: Txn,
-    pub(super) readers: SmallVec<[Txn; 4]>,
+    pub(super) readers: SmallVec<Txn, 4>,
     /// A reader that also writes the key.
     pub(super) updater: Option<Txn>,
 }

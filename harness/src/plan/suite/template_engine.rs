@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 use std::io;
 
-use minijinja::{Environment, Error, ErrorKind, Template, UndefinedBehavior};
+use minijinja::syntax::SyntaxConfig;
+use minijinja::{Environment, Error, ErrorKind, Template, UndefinedBehavior, Value};
 
 /// The instructions that one template may execute, in about a tenth of a second.
 const FUEL: u64 = 2_000_000;
@@ -12,7 +13,8 @@ const OUTPUT_BYTES_MAX: usize = 16 << 20;
 pub(crate) fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    environment.set_keep_trailing_newline(true);
+    let syntax = SyntaxConfig::builder().keep_trailing_newline(true).build();
+    environment.set_syntax(syntax.expect("the default delimiters are valid"));
     environment.set_fuel(Some(FUEL));
     environment.add_filter("quote", quote);
     environment
@@ -20,7 +22,7 @@ pub(crate) fn environment() -> Environment<'static> {
 
 pub(crate) fn render(
     template: &Template<'_, '_>,
-    values: impl serde::Serialize,
+    values: impl Into<Value>,
 ) -> Result<String, Error> {
     let mut output = Output(Vec::new());
     template.render_captured_to(values, &mut output).map_err(|error| match error.kind() {

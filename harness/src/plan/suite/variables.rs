@@ -133,7 +133,7 @@ impl<'a> Template<'a> {
                 values[*name]
             ));
         }
-        let rendered = match render(&self.compiled, &self.variables) {
+        let rendered = match render(&self.compiled, minijinja::value::Serde(&self.variables)) {
             Err(error) if is_beyond_limits(&error) => {
                 return Err(format!("a template failed: {error}"));
             }

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use itertools::Itertools as _;
 use minijinja::context;
+use minijinja::value::Serde;
 
 use super::{Definition, Templates, Variables};
 use crate::plan::suite::{ValidationError, steps};
@@ -71,10 +72,10 @@ impl Definition {
         };
         let addresses = nodes.iter().map(|it| SocketAddr::new(it.ip, self.port_of(&it.node)));
         let own = context! {
-            ip => first.ip,
+            ip => Serde(first.ip),
             port => self.port_of(&first.node),
             addresses => addresses.format(",").to_string(),
-            members => nodes,
+            members => Serde(&nodes),
         };
         let variables = Variables { node: first.node.clone(), ..variables.clone() };
         let groups = self.node_groups(std::slice::from_ref(&first.node));

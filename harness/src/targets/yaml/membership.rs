@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use minijinja::context;
+use minijinja::value::Serde;
 use workloads::BoxFuture;
 
 use super::{Definition, Templates, Variables};
@@ -86,7 +87,7 @@ impl Definition {
 }
 
 fn with_subject(templates: Templates, node: &str, number: usize, ip: IpAddr) -> Templates {
-    templates.with(context! { subject => context! { node, number, ip } })
+    templates.with(context! { subject => context! { node, number, ip => Serde(ip) } })
 }
 
 impl MembershipApi for Definition {

@@ -103,7 +103,7 @@ impl Filesystem for HostFiles {
     }
 
     /// After this error the kernel opens files without asking, and keeps their pages.
-    fn open(&self, _: &fuser::Request, _: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, _: &fuser::Request, _: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
         reply.error(Errno::ENOSYS);
     }
 
@@ -171,7 +171,7 @@ fn kind(file_type: u32) -> FileType {
 
 /// All files belong to root, as whom the harness runs. The host checks the user's rights.
 fn convert(ino: INodeNo, attributes: &Attributes) -> FileAttr {
-    let time = attributes.modified.into();
+    let time = attributes.modified.try_into().unwrap_or(std::time::UNIX_EPOCH);
     FileAttr {
         ino,
         size: attributes.size,

@@ -3,7 +3,7 @@
 use std::mem::take;
 
 use bytes::Bytes;
-use smallvec::smallvec;
+use smallvec::SmallVec;
 
 use super::connection::{self, ConnectionCommand};
 use super::options::{Allowed, Options};
@@ -40,7 +40,7 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         "get" => Command::Get { keys: taken(arguments), many: false },
         "mget" => Command::Get { keys: taken(arguments), many: true },
         "set" if let [key, value] = arguments => {
-            Command::Set { pairs: smallvec![(take(key), take(value))] }
+            Command::Set { pairs: SmallVec::from([(take(key), take(value))]) }
         }
         "scan" => scan(arguments)?,
         "mset" => mset(arguments)?,

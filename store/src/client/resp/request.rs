@@ -28,7 +28,7 @@ const CRLF: &[u8] = b"\r\n";
 
 /// The arguments of a request, of which the first is its name: at least one, and usually at most
 /// three.
-pub type Arguments = SmallVec<[Bytes; 3]>;
+pub type Arguments = SmallVec<Bytes, 3>;
 
 /// Decodes requests into their arguments; never returns an empty request.
 ///
@@ -44,7 +44,7 @@ pub struct RequestDecoder {
     /// The length of a bulk string whose header has been read.
     bulk: Option<usize>,
     /// The positions in the buffer of the arguments read so far.
-    arguments: SmallVec<[Range<usize>; 3]>,
+    arguments: SmallVec<Range<usize>, 3>,
     argument_bytes: usize,
 }
 

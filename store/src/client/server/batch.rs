@@ -143,7 +143,7 @@ fn learn(touched: &Touched<'_>, keys: &mut Vec<(u64, bool)>) -> bool {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use smallvec::smallvec;
+    use smallvec::SmallVec;
 
     use super::*;
 
@@ -152,7 +152,7 @@ mod tests {
     }
 
     fn set(key: &'static str) -> Command {
-        Command::Set { pairs: smallvec![(key.into(), "v".into())] }
+        Command::Set { pairs: SmallVec::from([(key.into(), "v".into())]) }
     }
 
     /// Keys that begin with `S` are serial, and those with `L` local.
@@ -213,7 +213,8 @@ mod tests {
 
     #[test]
     fn who_names_very_many_keys_goes_alone() {
-        let many = || Command::Get { keys: smallvec![Bytes::from("k"); KEYS_MAX + 1], many: true };
+        let many =
+            || Command::Get { keys: vec![Bytes::from("k"); KEYS_MAX + 1].into(), many: true };
         assert_eq!(runs([get(&["a"]), many(), get(&["a"]), get(&["b"])]), [1, 1, 2]);
     }
 

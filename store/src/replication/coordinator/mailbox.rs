@@ -40,7 +40,7 @@ pub(super) struct Mailbox {
 
 #[derive(Default)]
 struct MailboxState {
-    letters: SmallVec<[CallResult; LETTERS]>,
+    letters: SmallVec<CallResult, LETTERS>,
     /// Wakes the client's task while it sleeps.
     reader: Option<Waker>,
     /// The driver of a request whose client has its answer, while no task drives it. The token
@@ -69,7 +69,7 @@ impl Mailbox {
     }
 
     /// Takes all results that have arrived.
-    pub(super) fn letters(&self) -> SmallVec<[CallResult; LETTERS]> {
+    pub(super) fn letters(&self) -> SmallVec<CallResult, LETTERS> {
         mem::take(&mut self.desk().letters)
     }
 

@@ -35,7 +35,7 @@ pub(super) struct RequestDriver {
     request: Request,
     /// Calls whose result was not known at once, indexed by their number; `None` after the result
     /// arrived.
-    calls: SmallVec<[Option<CallId>; 3]>,
+    calls: SmallVec<Option<CallId>, 3>,
     open: usize,
     /// Created with the first call whose result is not known at once.
     mailbox: Option<Arc<Mailbox>>,

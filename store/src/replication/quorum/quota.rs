@@ -13,7 +13,7 @@ use crate::config::Level;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Quota {
     /// The indices of these replicas in the list of all.
-    pub(super) places: SmallVec<[u16; 8]>,
+    pub(super) places: SmallVec<u16, 8>,
     pub(super) needed: usize,
 }
 
@@ -45,11 +45,11 @@ pub(super) fn quotas(owners: &Owners, level: Level) -> Option<Box<[Quota]>> {
     Some(quotas.into())
 }
 
-fn of_ring(owners: &Owners, ring: &ByCentre, level: Level) -> SmallVec<[Quota; 2]> {
+fn of_ring(owners: &Owners, ring: &ByCentre, level: Level) -> SmallVec<Quota, 2> {
     let quota = |nodes: &mut dyn Iterator<Item = &NodeId>| {
         let place = |node: &NodeId| owners.iter().position(|it| it == node);
         let places = nodes.filter_map(|node| u16::try_from(place(node)?).ok());
-        let mut places: SmallVec<_> = places.collect();
+        let mut places: SmallVec<_, _> = places.collect();
         places.sort_unstable();
         Quota { needed: needed(level, places.len()), places }
     };

@@ -28,7 +28,7 @@ pub struct ReadQuorum {
     tally: Tally,
     /// The first reply of each replica, at its index in the list. Later replies are ignored here:
     /// they may contain a later write, and no longer prove that the replica held the first one.
-    replies: SmallVec<[Reply; 3]>,
+    replies: SmallVec<Reply, 3>,
     /// The join of all replies.
     joined: Option<Encoded>,
     /// The highest floor of the replicas without a record.
@@ -47,7 +47,7 @@ impl ReadQuorum {
     }
 
     fn over(tally: Tally) -> ReadQuorum {
-        let replies = SmallVec::from_elem(Reply::None, tally.replicas().len());
+        let replies = std::iter::repeat_n(Reply::None, tally.replicas().len()).collect();
         ReadQuorum { tally, replies, joined: None, floor: 0 }
     }
 

@@ -26,7 +26,7 @@ pub enum Progress {
 }
 
 /// Some of the replicas of a key; up to three are stored inline.
-pub type Replicas = SmallVec<[NodeId; 3]>;
+pub type Replicas = SmallVec<NodeId, 3>;
 
 /// What was received from a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub struct Tally {
     /// `None`: all replicas are one group.
     quotas: Option<Box<[Quota]>>,
     /// One entry for each replica, at its index in the list.
-    heard: SmallVec<[Heard; 8]>,
+    heard: SmallVec<Heard, 8>,
 }
 
 impl Tally {
@@ -68,7 +68,7 @@ impl Tally {
             (1..all.len()).all(|at| !all[..at].contains(&all[at])),
             "a node appears twice in {all:?}"
         );
-        let heard = SmallVec::from_elem(Heard::Nothing, all.len());
+        let heard = std::iter::repeat_n(Heard::Nothing, all.len()).collect();
         Tally { quotas: quotas(&replicas, level), replicas, level, heard }
     }
 

@@ -12,14 +12,14 @@ use crate::replication::merkle::Bucket;
 /// How the keys of one bucket are divided between trees.
 pub(super) struct Division {
     /// The trees, in the order in which they first appear. Most buckets have one.
-    pub(super) trees: SmallVec<[TreeId; 2]>,
+    pub(super) trees: SmallVec<TreeId, 2>,
     /// Equal for placements that divide the bucket alike; 0 if it has one tree.
     pub(super) digest: u64,
 }
 
 impl Division {
     pub(super) fn of(placement: &Placement, keyspace: KeyspaceId, bucket: Bucket) -> Division {
-        let mut trees = SmallVec::<[TreeId; 2]>::new();
+        let mut trees = SmallVec::<TreeId, 2>::new();
         let mut digest = 0;
         for (_, end) in placement.arcs(bucket.start(), bucket.end()) {
             let tree = placement.home_at(keyspace, end).tree;

@@ -80,7 +80,7 @@ impl Replica {
             BytesMut::with_capacity(writes.iter().map(|write| self.room(write)).sum());
         let mut entries = Vec::with_capacity(writes.len());
         let mut steps = Vec::with_capacity(writes.len());
-        let mut flights = SmallVec::<[_; IN_PLACE]>::with_capacity(writes.len());
+        let mut flights = SmallVec::<_, IN_PLACE>::with_capacity(writes.len());
         for write in writes {
             let stripe = rank_of(&stripes, write);
             let flying = stripes[stripe].1.iter().position(|flight| flight.place == *write.place);
@@ -120,7 +120,7 @@ impl Replica {
             return None;
         }
         for (write, (stripe, flying, held, noted)) in writes.iter().zip(flights) {
-            let (place, token) = (Place::from_slice(write.place), write.token);
+            let (place, token) = (write.place.clone(), write.token);
             let flight = Flight { place, token, ticket, held: Some(held), noted, is_loaded: false };
             let stripe = &mut stripes[stripe].1;
             match flying {
@@ -133,9 +133,9 @@ impl Replica {
 
     /// Locks the stripes of these keys in ascending order, so that callers with several stripes
     /// cannot deadlock.
-    fn hold(&self, writes: &[Overwrite<'_>]) -> SmallVec<[Stripe<'_>; IN_PLACE]> {
+    fn hold(&self, writes: &[Overwrite<'_>]) -> SmallVec<Stripe<'_>, IN_PLACE> {
         let numbers = writes.iter().map(|write| stripe_of(write.token));
-        let mut numbers: SmallVec<[usize; IN_PLACE]> = numbers.collect();
+        let mut numbers: SmallVec<usize, IN_PLACE> = numbers.collect();
         numbers.sort_unstable();
         numbers.dedup();
         numbers.into_iter().map(|number| (number, self.shared.stripe(number))).collect()

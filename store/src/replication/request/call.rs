@@ -124,7 +124,7 @@ pub enum Action {
 }
 
 /// Actions in the order in which to execute them; usually one.
-pub type Actions = SmallVec<[Action; 1]>;
+pub type Actions = SmallVec<Action, 1>;
 
 /// How long to wait before a request asks more nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

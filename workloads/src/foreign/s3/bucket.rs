@@ -247,8 +247,8 @@ fn elements(xml: &str, name: &str) -> Vec<String> {
     let mut reader = Reader::from_str(xml);
     let next = || loop {
         match reader.read_event().ok()? {
-            Event::Start(tag) if tag.local_name().as_ref() == name.as_bytes() => {
-                return Some(reader.read_text(tag.name()).ok()?.decode().ok()?.into_owned());
+            Event::Start(tag) if tag.local_name().as_ref() == name => {
+                return Some(reader.read_text(tag.name()).ok()?.into_inner().into_owned());
             }
             Event::Eof => return None,
             _ => {}

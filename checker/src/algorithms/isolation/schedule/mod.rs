@@ -146,7 +146,7 @@ struct Search<'a> {
     /// All decisions so far, also those that were taken back.
     decisions: Vec<Decision<'a>>,
     /// For each transaction, the decisions in force that put one of its writes second.
-    after: Vec<SmallVec<[u32; 4]>>,
+    after: Vec<SmallVec<u32, 4>>,
 }
 
 impl<'a> Search<'a> {

@@ -77,7 +77,7 @@ pub(super) struct Round<'a> {
     /// For each key, the positions of its writers, ascending.
     commits: Vec<Vec<u32>>,
     /// Under parallel snapshot isolation, the writers whose versions each transaction replaces.
-    overwritten: Vec<SmallVec<[Txn; 4]>>,
+    overwritten: Vec<SmallVec<Txn, 4>>,
     /// The reads that are left, the earliest last.
     stale: Vec<StaleRead>,
     has_miss: Vec<bool>,

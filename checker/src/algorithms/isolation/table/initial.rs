@@ -45,7 +45,7 @@ fn candidates(table: &Table<'_>, key: &mut Key) -> Vec<(Datum, u8)> {
         return Vec::new();
     }
     let updates = key.accesses.iter().filter(|access| access.is_write());
-    let mut writers = HashMap::<Datum, smallvec::SmallVec<[_; 2]>>::new();
+    let mut writers = HashMap::<Datum, smallvec::SmallVec<_, 2>>::new();
     for write in updates.clone() {
         writers.entry(write.value).or_default().push(write.txn);
     }

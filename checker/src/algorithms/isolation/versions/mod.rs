@@ -28,7 +28,7 @@ pub(super) struct Version {
     /// The value of a register, or the last element of a list.
     pub(super) value: Datum,
     /// The transactions that read this version before they changed the key, ascending.
-    pub(super) readers: SmallVec<[Txn; 4]>,
+    pub(super) readers: SmallVec<Txn, 4>,
     /// The first reader that also changed the key.
     pub(super) updater: Option<Txn>,
     /// The transaction that read this version of a list with its own appends behind it.

@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 
 /// A set of slots.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Slots(SmallVec<[u64; 2]>);
+pub(super) struct Slots(SmallVec<u64, 2>);
 
 impl Slots {
     pub(super) fn contains(&self, slot: u32) -> bool {
@@ -47,7 +47,7 @@ impl Slots {
 /// For each kind of call that may never happen, how many took effect. Sorted by kind, without
 /// zeros.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Spent(SmallVec<[(u32, u32); 2]>);
+pub(super) struct Spent(SmallVec<(u32, u32), 2>);
 
 impl Spent {
     pub(super) fn of(&self, kind: u32) -> u32 {

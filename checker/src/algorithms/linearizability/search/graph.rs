@@ -75,7 +75,7 @@ impl<'m, 'i, M: Automaton> Graph<'m, 'i, M> {
         from: &Configuration<M::State>,
         into: &mut Vec<Configuration<M::State>>,
     ) {
-        let mut tried = SmallVec::<[u32; 16]>::new();
+        let mut tried = SmallVec::<u32, 16>::new();
         for at in 0..self.timeline.open(from.layer).len() {
             let number = self.timeline.open(from.layer)[at];
             let (slot, kind) = (self.timeline.slot(number), self.timeline.kind_of(number));

@@ -9,7 +9,7 @@ use crate::search::configuration::{Configuration, Core, Spent};
 pub(super) struct Seen<S> {
     /// For each core, the sets of spent calls, of which none covers another. Only looked up, never
     /// iterated.
-    by_core: HashMap<Core<S>, SmallVec<[Spent; 1]>>,
+    by_core: HashMap<Core<S>, SmallVec<Spent, 1>>,
 }
 
 impl<S: Clone + Eq + std::hash::Hash> Seen<S> {
@@ -21,7 +21,7 @@ impl<S: Clone + Eq + std::hash::Hash> Seen<S> {
     pub(super) fn insert(&mut self, configuration: &Configuration<S>) -> bool {
         let Configuration { core, spent, .. } = configuration;
         let Some(known) = self.by_core.get_mut(core) else {
-            self.by_core.insert(core.clone(), SmallVec::from_elem(spent.clone(), 1));
+            self.by_core.insert(core.clone(), SmallVec::from([spent.clone()]));
             return true;
         };
         if known.iter().any(|known| known.covers(spent)) {

@@ -7,7 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fuser::{FileAttr, FileHandle, FileType, INodeNo, Request};
+use fuser::{FileAttr, FileHandle, FileType, INodeNo, Owner, Request};
 use nix::errno::Errno;
 use vfs::VfsFile;
 
@@ -83,10 +83,11 @@ impl Service {
         (parent, name): (INodeNo, &OsStr),
         kind: (FileType, u32),
         request: &Request,
+        owner: Owner,
         target: &OsStr,
     ) -> io::Result<FileAttr> {
         self.admit(request.pid(), Create, &[(parent, Some(name))])?;
-        self.tree.make((parent.0, name), kind, (request.uid(), request.gid()), target)
+        self.tree.make((parent.0, name), kind, (owner.uid, owner.gid), target)
     }
 
     fn open_file(&self, id: Id) -> io::Result<FileHandle> {

@@ -85,14 +85,14 @@ fn share_subnet(one: Ipv4Addr, other: Ipv4Addr, prefix_bits: u8) -> bool {
 /// A netlink connection to the kernel in the namespace of the thread that called `open`.
 struct Netlink {
     handle: Handle,
-    carrier: tokio::task::JoinHandle<()>,
+    carrier: tokio::task::AbortHandle,
 }
 
 impl Netlink {
     fn open() -> Result<Self, FabricError> {
         let (connection, handle, _) =
             rtnetlink::new_connection().map_err(|source| FabricError::Namespace { source })?;
-        Ok(Netlink { handle, carrier: tokio::spawn(connection) })
+        Ok(Netlink { handle, carrier: tokio::spawn(connection).abort_handle() })
     }
 
     async fn add(&self, link: LinkMessage, doing: String) -> Result<(), FabricError> {
@@ -105,12 +105,12 @@ impl Netlink {
     async fn remove_leftovers(&self) -> Result<(), FabricError> {
         let failed = |source| FabricError::Link { doing: "remove an old link".into(), source };
         let links: Vec<LinkMessage> =
-            self.handle.link().get().execute().try_collect().await.map_err(failed)?;
+            self.handle.link().dump().execute().try_collect().await.map_err(failed)?;
         for link in links.iter().filter(|link| is_ours(link)) {
-            match self.handle.link().del(link.header.index).execute().await {
+            match self.handle.link().del_ifindex(link.header.index).execute().await {
                 // The link was already removed with the namespace of its other end.
-                Err(rtnetlink::Error::NetlinkError(said))
-                    if said.raw_code() == -(Errno::ENODEV as i32) => {}
+                Err(rtnetlink::Error::NetlinkError(error))
+                    if error.code == -(Errno::ENODEV as i32) => {}
                 removed => removed.map_err(failed)?,
             }
         }
@@ -119,7 +119,7 @@ impl Netlink {
 
     async fn index(&self, name: &str) -> Result<u32, FabricError> {
         let failed = |source| FabricError::Link { doing: format!("find the link {name}"), source };
-        let mut found = self.handle.link().get().match_name(name).execute();
+        let mut found = self.handle.link().dump().match_name(name).execute();
         let link = found.try_next().await.map_err(failed)?;
         link.map(|link| link.header.index).ok_or_else(|| failed(rtnetlink::Error::RequestFailed))
     }
@@ -156,11 +156,11 @@ impl Netlink {
     async fn set_up(&self, name: &str, address: Option<(Ipv4Addr, u8)>) -> Result<(), FabricError> {
         let index = self.index(name).await?;
         if let Some((address, prefix_bits)) = address {
-            let added = self.handle.address().add(index, address.into(), prefix_bits).execute();
+            let added = self.handle.address().add_ip(index, address.into(), prefix_bits).execute();
             let doing = || format!("give {name} the address {address}");
             added.await.map_err(|source| FabricError::Link { doing: doing(), source })?;
         }
-        let up = LinkUnspec::new_with_index(index).up().build();
+        let up = LinkUnspec::new_with_ifindex(index).up().build();
         let changed = self.handle.link().change(up).execute().await;
         changed.map_err(|source| FabricError::Link { doing: format!("bring {name} up"), source })
     }
@@ -230,7 +230,7 @@ impl Bridge {
             .setns_by_fd(network.as_raw_fd())
             .build();
         let cable = LinkVeth::new(&name, "eth0")
-            .set_info_data(InfoData::Veth(InfoVeth::Peer(far_end)))
+            .set_info_data(InfoData::Veth(vec![InfoVeth::Peer(far_end)]))
             .controller(self.index)
             .up()
             .build();

@@ -10,7 +10,8 @@ use netlink_packet_core::{
     DecodeError, NLM_F_DUMP, NLMSG_DONE, NLMSG_ERROR, NetlinkBuffer, NetlinkMessage, NetlinkPayload,
 };
 use netlink_packet_netfilter::{NetfilterMessage, NetfilterProtoFamily};
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_NETFILTER};
+use netlink_sys::{Socket, SocketAddr};
+use nix::libc::NETLINK_NETFILTER;
 
 use super::message::{Message, message};
 use super::set::{self, Set};
@@ -25,10 +26,10 @@ pub(in crate::network) struct Netfilter {
 
 impl Netfilter {
     pub(in crate::network) fn open() -> io::Result<Netfilter> {
-        let mut socket = Socket::new(NETLINK_NETFILTER)?;
+        let socket = Socket::new(NETLINK_NETFILTER)?;
         socket.bind_auto()?;
         socket.connect(&SocketAddr::new(0, 0))?;
-        socket.set_non_blocking(true)?;
+        socket.set_nonblocking(true)?;
         Ok(Netfilter { socket, sequence: 0 })
     }
 

@@ -15,7 +15,8 @@ use std::io;
 use netlink_packet_core::{
     NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, NetlinkBuffer,
 };
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_SOCK_DIAG};
+use netlink_sys::{Socket, SocketAddr};
+use nix::libc::NETLINK_SOCK_DIAG;
 use nix::libc::{AF_INET, AF_INET6, IPPROTO_TCP};
 
 use crate::network::nftables::split_messages;

@@ -7,13 +7,12 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, INodeNo,
-    InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
-    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr,
-    Request, TimeOrNow, WriteFlags,
+    Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, INodeNo, InitFlags,
+    KernelConfig, LockOwner, Mode, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate,
+    ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite,
+    ReplyXattr, Request, SecurityContext, SetAttr, TimeOrNow, WriteFlags, XattrFlags,
 };
 use nix::fcntl::{FallocateFlags, OFlag};
-use nix::sys::stat::SFlag;
 use nix::sys::statvfs::statvfs;
 
 use super::Service;
@@ -21,14 +20,6 @@ use crate::disk::FileOperation::{Create, Remove, Rename, Resize, Write};
 use crate::disk::mounted::limits;
 use crate::disk::mounted::reply::{FIRST, FOR_LONG, answer, done, entry, sized};
 use crate::disk::recording::Caller;
-
-fn kind_of(mode: u32) -> FileType {
-    match SFlag::from_bits_truncate(mode & SFlag::S_IFMT.bits()) {
-        SFlag::S_IFIFO => FileType::NamedPipe,
-        SFlag::S_IFSOCK => FileType::Socket,
-        _ => FileType::RegularFile,
-    }
-}
 
 fn time(asked: Option<TimeOrNow>) -> Option<SystemTime> {
     asked.map(|asked| match asked {
@@ -41,6 +32,8 @@ impl Filesystem for Service {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Saves a request for `security.capability` before each write, where the kernel offers it.
         let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        // The parts of a large direct write must arrive in order, so that each recording has the same operations.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
     }
 
@@ -64,25 +57,18 @@ impl Filesystem for Service {
         &self,
         request: &Request,
         id: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        accessed: Option<TimeOrNow>,
-        modified: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
+        _: bool,
         reply: ReplyAttr,
     ) {
+        let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
         let resized = size.map_or(Ok(()), |size| {
             self.admit(request.pid(), Resize, &[(id, None)])?;
             self.tree.truncate(&*self.tree.open(id.0)?, size)
         });
-        let times = (time(accessed), time(modified));
+        let times = (time(atime), time(mtime));
+        let mode = mode.map(|it| it.bits().into());
         let touched = resized.and_then(|()| self.tree.touch(id.0, mode, (uid, gid), times));
         let found = touched.and_then(|()| self.tree.attributes(id.0));
         answer!(reply, found, found => reply.attr(&FOR_LONG, &found));
@@ -97,13 +83,17 @@ impl Filesystem for Service {
         request: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        umask: u32,
+        kind: FileType,
+        mode: Mode,
+        umask: Mode,
         _: u32,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+
         reply: ReplyEntry,
     ) {
-        let kind = (kind_of(mode), mode & !umask);
-        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
+        let kind = (kind, (mode - umask).bits().into());
+        entry(reply, self.make((parent, name), kind, request, owner, OsStr::new("")));
     }
 
     fn mkdir(
@@ -111,12 +101,15 @@ impl Filesystem for Service {
         request: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        umask: u32,
+        mode: Mode,
+        umask: Mode,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+
         reply: ReplyEntry,
     ) {
-        let kind = (FileType::Directory, mode & !umask);
-        entry(reply, self.make((parent, name), kind, request, OsStr::new("")));
+        let kind = (FileType::Directory, (mode - umask).bits().into());
+        entry(reply, self.make((parent, name), kind, request, owner, OsStr::new("")));
     }
 
     fn symlink(
@@ -125,10 +118,13 @@ impl Filesystem for Service {
         parent: INodeNo,
         name: &OsStr,
         target: &Path,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+
         reply: ReplyEntry,
     ) {
         let kind = (FileType::Symlink, 0o777);
-        entry(reply, self.make((parent, name), kind, request, target.as_os_str()));
+        entry(reply, self.make((parent, name), kind, request, owner, target.as_os_str()));
     }
 
     fn link(
@@ -160,6 +156,7 @@ impl Filesystem for Service {
         target: INodeNo,
         new: &OsStr,
         flags: RenameFlags,
+        _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
         let admitted =
@@ -175,20 +172,24 @@ impl Filesystem for Service {
         request: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        umask: u32,
-        _: i32,
+        mode: Mode,
+        umask: Mode,
+        _: OpenFlags,
+        _: bool,
+        owner: Owner,
+        _: &[SecurityContext<'_>],
+
         reply: ReplyCreate,
     ) {
-        let kind = (FileType::RegularFile, mode & !umask);
-        let file = self.make((parent, name), kind, request, OsStr::new(""));
+        let kind = (FileType::RegularFile, (mode - umask).bits().into());
+        let file = self.make((parent, name), kind, request, owner, OsStr::new(""));
         let opened = file.and_then(|file| Ok((file, self.open_file(file.ino.0)?)));
         answer!(reply, opened, (file, handle) => {
             reply.created(&FOR_LONG, &file, FIRST, handle, FopenFlags::FOPEN_KEEP_CACHE);
         });
     }
 
-    fn open(&self, _: &Request, id: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, _: &Request, id: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
         answer!(reply, self.open_file(id.0), handle => {
             reply.opened(handle, FopenFlags::FOPEN_KEEP_CACHE);
         });
@@ -338,11 +339,11 @@ impl Filesystem for Service {
         handle: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: fuser::FallocateFlags,
         reply: ReplyEmpty,
     ) {
         let file = self.admit(request.pid(), Resize, &[(id, None)]).and(self.files.get(handle));
-        let mode = FallocateFlags::from_bits_retain(mode);
+        let mode = FallocateFlags::from_bits_retain(mode.bits());
         done(reply, file.and_then(|file| self.tree.allocate(&file, offset, length, mode)));
     }
 
@@ -352,11 +353,12 @@ impl Filesystem for Service {
         id: INodeNo,
         name: &OsStr,
         value: &[u8],
-        flags: i32,
+        flags: XattrFlags,
         _: u32,
+        _: bool,
         reply: ReplyEmpty,
     ) {
-        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.set(name, value, flags)));
+        done(reply, self.tree.change_xattrs(id.0, |xattrs| xattrs.set(name, value, flags.bits())));
     }
 
     fn getxattr(&self, _: &Request, id: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {

@@ -1,7 +1,7 @@
 //! Tests the set of states that power losses leave: none that Linux cannot leave, and all that
 //! servers must expect.
 
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::os::unix::fs::FileExt as _;
 use std::time::Duration;
 
 use nix::fcntl::FallocateFlags;
