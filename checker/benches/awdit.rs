@@ -113,5 +113,5 @@ fn check(level: &str, file: &Path) {
     let history =
         History::read(BufReader::new(File::open(file).unwrap()), &Options::default()).unwrap();
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    println!("{}", level.parse::<Property>().unwrap().checker(&terms).check(&history).verdict);
+    println!("{}", level.parse::<Property>().unwrap().checker(&terms).check(&history).verdict());
 }

@@ -70,7 +70,7 @@ fn judge(file: &Path) {
     let finding = judge.check(&history);
     let witness = finding.anomalies.first().map_or(0, |anomaly| anomaly.witness.len());
     let seconds = started.elapsed().as_secs_f64();
-    let verdict = match finding.verdict {
+    let verdict = match finding.verdict() {
         Verdict::Invalid => format!("invalid,{witness}"),
         verdict => verdict.to_string(),
     };

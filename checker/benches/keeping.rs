@@ -144,7 +144,7 @@ fn fastest(judge: &dyn Checker, history: &History) -> Duration {
     let timed = |_| {
         let began = Instant::now();
         let finding = judge.check(history);
-        assert_eq!(finding.verdict, Verdict::Valid, "{}: {}", finding.checker, finding.summary);
+        assert_eq!(finding.verdict(), Verdict::Valid, "{}: {}", finding.checker, finding.summary);
         began.elapsed()
     };
     (0..3).map(timed).min().unwrap_or_default()

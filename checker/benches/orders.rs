@@ -47,7 +47,7 @@ fn judge(history: &History) {
             let started = Instant::now();
             let finding = checker.check(history);
             seconds.push(started.elapsed().as_secs_f64());
-            summary = format!("{}, {}", finding.verdict, finding.anomalies.len());
+            summary = format!("{}, {}", finding.verdict(), finding.anomalies.len());
         }
         seconds.sort_by(f64::total_cmp);
         let median = seconds[ROUNDS / 2];

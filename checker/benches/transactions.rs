@@ -129,5 +129,5 @@ fn judge(file: &Path) {
     let seconds = started.elapsed().as_secs_f64();
     let anomaly = finding.anomalies.first().map_or("", |anomaly| &anomaly.name);
     let levels: String = finding.levels.iter().map(|it| it.verdict.to_string().remove(0)).collect();
-    println!("{seconds:.3} {reading:.3} {} {} {levels} {anomaly}", memory(), finding.verdict);
+    println!("{seconds:.3} {reading:.3} {} {} {levels} {anomaly}", memory(), finding.verdict());
 }

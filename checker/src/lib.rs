@@ -108,8 +108,11 @@ pub use search::Budget;
 pub use selection::{check_all, for_history, usual_property};
 #[doc(hidden)]
 pub use verdict::crash_cause::CrashCause;
+pub use verdict::gap::{Gap, GapKind};
 #[doc(hidden)]
 pub use verdict::obligation::{Obligation, Status};
 pub use verdict::reason::{Reason, Undecided};
+pub use verdict::ruling::Ruling;
 pub use verdict::signature::{Occurrence, Signature};
+pub use verdict::waiver::{Waived, Waiver, WaiverError, WaiverSyntax};
 pub use verdict::{finding, level, shrink};

@@ -5,11 +5,14 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::{Map, Value, json};
 
 use crate::certificate::Certificate;
-use crate::notes::{Crash, FaultBegin, FaultEnd, Quiesce, RunNote as _, Starved};
-use crate::{Anomaly, AnomalyKind, Event, FaultWindow, History, Signature};
+use crate::notes::{Crash, FaultBegin, FaultEnd, Limits, Quiesce, RunNote as _, Starved};
+use crate::{
+    Anomaly, AnomalyKind, Event, FaultWindow, Finding, History, Reason, Signature, Verdict,
+};
 
 /// The members of a JSON object.
 pub type Fields = Map<String, Value>;
@@ -98,10 +101,77 @@ macro_rules! migrate_on_read {
     };
 }
 
-migrate_on_read!(Anomaly, |fields| {
-    rename_keys(fields, &[("witness", "counterexample")]);
-    rename_value(fields.get_mut("name"), ANOMALIES);
-});
+fn read_migrated<'de, D: Deserializer<'de>, T>(
+    input: D,
+    migrate: fn(&mut Fields),
+    parse: fn(Value) -> serde_json::Result<T>,
+) -> Result<T, D::Error> {
+    let mut fields = Fields::deserialize(input)?;
+    migrate(&mut fields);
+    parse(Value::Object(fields)).map_err(serde::de::Error::custom)
+}
+
+impl Serialize for Anomaly {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Anomaly::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Anomaly {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Anomaly, D::Error> {
+        let migrate = |fields: &mut Fields| {
+            rename_keys(fields, &[("witness", "counterexample")]);
+            rename_value(fields.get_mut("name"), ANOMALIES);
+        };
+        let anomaly = read_migrated(input, migrate, Anomaly::deserialize)?;
+        Ok(Anomaly { kind: AnomalyKind::from_name(&anomaly.name).unwrap_or_default(), ..anomaly })
+    }
+}
+
+impl<'de> Deserialize<'de> for Finding {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Finding, D::Error> {
+        read_migrated(input, migrate_finding, Finding::deserialize)
+    }
+}
+
+/// Turns the tags in a summary, such as `[reason: starved]`, into `undecided`, and keeps the stored verdict.
+fn migrate_finding(fields: &mut Fields) {
+    let verdict = fields.get("verdict").and_then(|it| Verdict::deserialize(it).ok());
+    let Some(Value::String(summary)) = fields.get_mut("summary") else { return };
+    if verdict.is_none_or(|it| it == Verdict::Valid) {
+        return;
+    }
+    let (text, mut reasons) = split_tags(summary);
+    summary.clone_from(&text);
+    if verdict == Some(Verdict::Unknown) {
+        reasons.extend(reasons.is_empty().then_some(Reason::Unnamed));
+    } else if objects(fields.get_mut("anomalies")).next().is_none() {
+        let anomaly = Anomaly::new(AnomalyKind::Custom, None, Vec::new(), text.clone());
+        fields.insert("anomalies".to_owned(), json!([anomaly]));
+    }
+    let undecided: Vec<_> = reasons.into_iter().map(|it| it.because(&text)).collect();
+    fields.entry("undecided").or_insert_with(|| json!(undecided));
+}
+
+/// Returns `summary` without its tags, and their reasons. A tag with an unknown name stays in the text.
+fn split_tags(summary: &str) -> (String, Vec<Reason>) {
+    const TAG_START: &str = " [reason: ";
+    let mut parts = summary.split(TAG_START);
+    let (mut text, mut reasons) = (parts.next().unwrap_or_default().to_owned(), Vec::new());
+    for part in parts {
+        let tag = part.split_once(']').and_then(|(names, rest)| {
+            Some((names.split(", ").map(Reason::from_name).collect::<Option<Vec<_>>>()?, rest))
+        });
+        match tag {
+            Some((named, rest)) => {
+                reasons.extend(named);
+                text += rest;
+            }
+            None => text.extend([TAG_START, part]),
+        }
+    }
+    (text, reasons)
+}
 
 migrate_on_read!(Signature, |fields| rename_value(fields.get_mut("anomaly"), ANOMALIES));
 
@@ -143,6 +213,17 @@ pub fn migrate_note(event: &mut Event) {
         }
         Quiesce::NAME => ("at rest", "quiescent"),
         Crash::NAME => ("last words", "last output"),
+        Limits::NAME => {
+            if let Some(Value::String(detail)) = note.get("no evidence").cloned() {
+                let reason = note.remove("reason").unwrap_or_else(|| json!(Reason::Unnamed));
+                note.remove("no evidence");
+                note.insert(
+                    "undecided".to_owned(),
+                    json!([{ "detail": detail, "reason": reason }]),
+                );
+            }
+            return;
+        }
         _ => return,
     };
     if let Some(value) = note.remove(former) {

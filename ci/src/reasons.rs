@@ -4,8 +4,8 @@
 
 use crate::layers::{code_lines, is_test};
 
-/// The file that declares the reasons.
-pub(crate) const TABLE: &str = "checker/src/verdict/reason/table.rs";
+/// The folder that declares the reasons.
+pub(crate) const TABLE: &str = "checker/src/verdict/reason/";
 
 /// The folders whose verdicts end up in findings. Elsewhere the rule applies to files that build one.
 const FOLDERS: &[&str] = &[

@@ -150,7 +150,7 @@ impl Checker for CasChecker {
     fn check(&self, history: &History) -> Finding {
         let checker = Linearizability::register(self.keyspace.as_str()).within(self.budget.clone());
         let finding = checker.check(history);
-        if finding.verdict != Verdict::Valid {
+        if finding.verdict() != Verdict::Valid {
             return finding;
         }
         let history = match observations(history) {
@@ -161,7 +161,7 @@ impl Checker for CasChecker {
             }
         };
         match checker.check(&history) {
-            finding if finding.verdict != Verdict::Valid => finding,
+            finding if finding.verdict() != Verdict::Valid => finding,
             _ => checker.where_failed_cas(FailedCas::ObservedDifference).check(&history),
         }
     }
@@ -173,7 +173,7 @@ impl Checker for CasChecker {
 /// Any other must be once the cluster is quiescent and it is due; one for each key, as `convergence`
 /// compares the others.
 fn observations(history: &History) -> Result<History, HistoryError> {
-    let is_quiescent = Quiescence.check(history).verdict == Verdict::Valid;
+    let is_quiescent = Quiescence.check(history).verdict() == Verdict::Valid;
     let rounds = Rounds::of(history);
     let served = history.operations().iter().filter(|it| it.is_coordinated() && it.is_ok());
     let keyspace = |it: &Operation| Some(it.key.as_ref()?.split(':').next()?.to_owned());

@@ -86,8 +86,9 @@ impl CheckerCommand {
             anomalies.push(ReportedAnomaly { name, because, lines: Vec::new() });
         }
         let anomalies = anomalies.into_iter().map(|it| it.resolve(history)).collect();
-        let reason = (verdict == Verdict::Unknown).then_some(Reason::CheckerCommandUndecided);
-        Finding { verdict, summary, anomalies, ..self.check(history) }.at_best_unknown(reason)
+        let why = (verdict == Verdict::Unknown)
+            .then(|| Reason::CheckerCommandUndecided.because(&summary));
+        Finding { summary, anomalies, undecided: Vec::from_iter(why), ..self.check(history) }
     }
 
     fn report(&self, file: &Path) -> io::Result<Report> {
@@ -167,6 +168,6 @@ impl ReportedAnomaly {
             .collect();
         let first = witness.first().filter(|first| witness.iter().all(|it| it.key == first.key));
         let key = first.and_then(|it| it.key.clone());
-        Anomaly { name: self.name, key, witness, because: self.because, cycle: Vec::new() }
+        Anomaly::named(self.name, key, witness, self.because)
     }
 }

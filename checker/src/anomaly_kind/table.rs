@@ -5,11 +5,14 @@
 
 macro_rules! anomaly_kinds {
     ($($variant:ident $name:literal: $meaning:literal)*) => {
-        /// A kind of anomaly that a built-in checker reports.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        /// A kind of anomaly that a checker reports.
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[non_exhaustive]
         pub enum AnomalyKind {
             $(#[doc = $meaning] $variant,)*
+            /// An anomaly that a custom checker has named.
+            #[default]
+            Custom,
         }
 
         impl AnomalyKind {
@@ -17,12 +20,12 @@ macro_rules! anomaly_kinds {
 
             /// Returns its name, as in [`Anomaly::name`](crate::Anomaly::name).
             pub const fn name(self) -> &'static str {
-                match self { $(AnomalyKind::$variant => $name,)* }
+                match self { $(AnomalyKind::$variant => $name,)* AnomalyKind::Custom => "violation" }
             }
 
             /// Returns a sentence that defines it without formal terms.
             pub fn meaning(self) -> &'static str {
-                match self { $(AnomalyKind::$variant => $meaning,)* }
+                match self { $(AnomalyKind::$variant => $meaning,)* AnomalyKind::Custom => "A custom checker found a violation." }
             }
         }
     };

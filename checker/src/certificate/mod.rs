@@ -100,13 +100,14 @@ impl Certificate {
         finding: Finding,
         order: impl FnOnce() -> Vec<usize>,
     ) -> Certificate {
-        let claim = match (finding.verdict, finding.anomalies.into_iter().next()) {
+        let why = finding.summary_with_reasons();
+        let claim = match (finding.verdict(), finding.anomalies.into_iter().next()) {
             (Verdict::Valid, _) => Claim::Valid { order: order() },
             (Verdict::Invalid, Some(anomaly)) => {
                 let witness = anomaly.witness.iter().map(Operation::line).collect();
                 Claim::Invalid { anomaly: anomaly.name, witness }
             }
-            _ => Claim::Unknown { why: finding.summary },
+            _ => Claim::Unknown { why },
         };
         let operations = history.operations().len();
         let initial = history.ledger().value(history.ledger().initial(None));

@@ -23,23 +23,23 @@ impl Checker for InferredCounter {
 
     fn check(&self, history: &History) -> Finding {
         let searched = self.search.check(history);
-        if searched.verdict != Verdict::Unknown {
+        if searched.verdict() != Verdict::Unknown {
             return searched;
         }
         let check = |name, check_key| {
             PerKey { name, keyspace: self.keyspace.clone(), check_key }.check(history)
         };
         let mut sums = check(Property::Counter.name(), counter::check);
-        if sums.verdict == Verdict::Valid {
+        if sums.verdict() == Verdict::Valid {
             let order = check(self.name(), |report, entries| {
                 counter::check_monotonic(report, entries)
                     .and(Err(Reason::SearchLimit.because("the search gave up")))
             });
-            if order.verdict == Verdict::Invalid {
+            if order.verdict() == Verdict::Invalid {
                 return order;
             }
             sums.summary += "; linearizability was not decided: -p linearizability tries harder";
         }
-        if sums.verdict == Verdict::Unknown { searched } else { sums }
+        if sums.verdict() == Verdict::Unknown { searched } else { sums }
     }
 }

@@ -102,7 +102,8 @@ pub fn unchecked_results(history: &History, properties: &[Property]) -> Option<F
     }
     let check = |checks_tokens| UncheckedResults { checks_tokens }.check(history);
     let finding = check(properties.contains(&Property::Fencing));
-    (finding.verdict != Verdict::Valid).then(|| Finding { verdict: check(true).verdict, ..finding })
+    (finding.verdict() != Verdict::Valid)
+        .then(|| Finding { undecided: check(true).undecided, ..finding })
 }
 
 /// Returns the keyspaces that are checked separately: one for all keys if any key has none.
@@ -125,7 +126,7 @@ pub fn inactivity(history: &History, promises: &[Property]) -> Vec<Finding> {
         return Vec::new();
     }
     let findings = keyspaces(history).into_iter().map(|it| Activity::new(it).check(history));
-    findings.filter(|finding| finding.verdict != Verdict::Valid).collect()
+    findings.filter(|finding| finding.verdict() != Verdict::Valid).collect()
 }
 
 /// Returns the promise that a certificate of `history` is about if the user names none.

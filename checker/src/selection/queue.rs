@@ -25,7 +25,7 @@ impl InferredQueue {
             check_key: queue::check_up_to_last_drain,
         };
         let delivered = deliveries.check(history);
-        if delivered.verdict > searched.verdict { delivered } else { searched }
+        if delivered.verdict() > searched.verdict() { delivered } else { searched }
     }
 }
 
@@ -37,10 +37,10 @@ impl Checker for InferredQueue {
     fn check(&self, history: &History) -> Finding {
         let Some(at_least_once) = &self.at_least_once else { return self.linearize(history) };
         let drained = at_least_once.check(history);
-        if drained.verdict != Verdict::Unknown {
+        if drained.verdict() != Verdict::Unknown {
             return drained;
         }
         let searched = self.linearize(history);
-        if searched.verdict == Verdict::Valid { searched } else { drained }
+        if searched.verdict() == Verdict::Valid { searched } else { drained }
     }
 }

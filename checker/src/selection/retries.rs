@@ -16,21 +16,19 @@ const CAUSE: &str = "applied twice, as happens if it is retried after its reply 
 
 /// Appends the hint to the explanation of `anomaly`, if an update that was applied twice explains it.
 pub(super) fn suggest(ledger: &Ledger, anomaly: &mut Anomaly) {
-    let hint = match anomaly.kind() {
-        Some(AnomalyKind::DuplicatedElement) => Some(format!("The add may have been {CAUSE}.")),
-        Some(AnomalyKind::DuplicatedAppend | AnomalyKind::DuplicateElements) => {
+    let hint = match anomaly.kind {
+        AnomalyKind::DuplicatedElement => Some(format!("The add may have been {CAUSE}.")),
+        AnomalyKind::DuplicatedAppend | AnomalyKind::DuplicateElements => {
             Some(format!("The append may have been {CAUSE}."))
         }
-        Some(AnomalyKind::DuplicateRecord) => Some(format!("The send may have been {CAUSE}.")),
-        Some(AnomalyKind::DoubleDequeue) => {
+        AnomalyKind::DuplicateRecord => Some(format!("The send may have been {CAUSE}.")),
+        AnomalyKind::DoubleDequeue => {
             Some(format!("Unless the queue delivered it again, the enqueue may have been {CAUSE}."))
         }
-        Some(
-            AnomalyKind::CounterAboveItsAdds
-            | AnomalyKind::CounterBelowItsAdds
-            | AnomalyKind::ImpossibleSum
-            | AnomalyKind::LostUpdate,
-        ) => Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger)),
+        AnomalyKind::CounterAboveItsAdds
+        | AnomalyKind::CounterBelowItsAdds
+        | AnomalyKind::ImpossibleSum
+        | AnomalyKind::LostUpdate => Counter::of(ledger, anomaly).and_then(|it| it.hint(ledger)),
         _ => None,
     };
     anomaly.because.extend(hint.map(|it| format!(" {it}")));

@@ -67,7 +67,7 @@ impl Checker for Survey {
 
     fn check(&self, history: &History) -> Finding {
         let mut finding = self.required.check(history);
-        let is_violated = finding.verdict == Verdict::Invalid;
+        let is_violated = finding.verdict() == Verdict::Invalid;
         let mut results = Vec::new();
         for Optional { property, checker, strength, forbidden } in &self.optional {
             if *strength == Strength::Weaker && !is_violated || property.name() == finding.checker {
@@ -80,11 +80,11 @@ impl Checker for Survey {
             if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&&*it.name)) {
                 return other;
             }
-            if *strength == Strength::Stronger && other.verdict < finding.verdict {
+            if *strength == Strength::Stronger && other.verdict() < finding.verdict() {
                 continue;
             }
             let anomaly = other.anomalies.first().map(|it| format!(" ({})", it.name));
-            results.push((other.verdict, format!("{property}{}", anomaly.unwrap_or_default())));
+            results.push((other.verdict(), format!("{property}{}", anomaly.unwrap_or_default())));
         }
         let violated = if is_violated { "also violated" } else { "violated but not required" };
         for (verdict, label) in [

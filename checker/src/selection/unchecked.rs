@@ -3,7 +3,7 @@
 use hashbrown::HashSet;
 
 use crate::event::Function;
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::{count, shorten};
 use crate::histories::results::optional_results;
 use crate::history::History;
@@ -64,7 +64,7 @@ impl Checker for UncheckedResults {
         let ledger = history.ledger();
         let unchecked = self.find(ledger);
         let Some(first) = unchecked.first() else {
-            return Finding::new(NAME, Verdict::Valid, "all results were checked".to_owned());
+            return Finding::new(NAME, "all results were checked".to_owned());
         };
         let f = ledger.function(first);
         let advice =

@@ -1,153 +1,177 @@
-//! The result of a checker: a verdict, the anomalies by name, and the fewest operations that show
-//! each.
+//! The result of a checker: its anomalies, each with the fewest operations that show it, and what it could not decide.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::obligation::Obligation;
+pub use super::checker::{AwaitedData, Checker};
+use super::gap::Gap;
+use super::reason::{Reason, Undecided};
+use super::ruling::Ruling;
+pub use super::ruling::Verdict;
+use super::waiver::{Waived, Waiver};
 use crate::AnomalyKind;
-use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
-use crate::notes::RoundKind;
 use crate::operation::Operation;
 
 /// The name of every [`ModelChecker`](crate::ModelChecker).
 pub(crate) const CUSTOM_MODEL: &str = "custom-model";
 
-/// The verdict on a history, ordered by severity, so that the maximum combines several verdicts:
-/// `Invalid` outranks `Unknown`, and `Unknown` outranks `Valid`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Verdict {
-    /// Every promise checked was kept.
-    Valid,
-    /// No violation was found, but not everything could be decided. [`Finding::reasons`] says why.
-    Unknown,
-    /// A promise was broken, and a witness shows it.
-    Invalid,
-}
-
-impl Verdict {
-    /// Returns the most severe of `verdicts`; `Unknown` if there are none, because nothing was
-    /// checked.
-    pub fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
-        verdicts.into_iter().max().unwrap_or(Verdict::Unknown)
-    }
-}
-
-impl std::fmt::Display for Verdict {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Verdict::Valid => "valid",
-            Verdict::Unknown => "unknown",
-            Verdict::Invalid => "invalid",
-        })
-    }
-}
-
-/// Checks a history against one property. Deterministic: the same history gives the same finding.
-///
-/// The provided methods tell the harness how to end a run, and a wrapper should forward them.
-pub trait Checker: Send + Sync {
-    /// The name of this checker in suites, findings and reports.
-    fn name(&self) -> &'static str;
-    /// Checks `history` and returns the finding.
-    fn check(&self, history: &History) -> Finding;
-    /// Returns the data that it expects at the end of a run, and that a correct database may return
-    /// late. The harness repeats its reads while that data is missing. By default there is none.
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        None
-    }
-    /// Whether `finding`, which is not valid, shows nothing worse than missing data. If so, a drain
-    /// is repeated, and an interruption of the repeated reads makes the finding unknown. By default
-    /// this is true if the checker has [`awaited_data`](Checker::awaited_data).
-    fn is_missing_data(&self, _finding: &Finding) -> bool {
-        self.awaited_data().is_some()
-    }
-    /// Whether its verdict is unknown unless every replica answers the final replica reads. The
-    /// harness then also waits for followers. False by default.
-    fn needs_all_replicas(&self) -> bool {
-        false
-    }
-    /// Whether it checks that enough operations succeeded, so that its workload needs no other such
-    /// check. False by default.
-    fn checks_activity(&self) -> bool {
-        false
-    }
-    /// Returns its obligation for each key that the rounds of one `kind` have read. With `None` it has
-    /// none there, or only the one that [`awaited_data`](Checker::awaited_data) implies.
-    #[doc(hidden)]
-    fn obligations(&self, _history: &History, _kind: RoundKind) -> Option<Vec<Obligation>> {
-        None
-    }
-    /// Whether it checks linearizability, whose counterexamples can be checked again in isolation.
-    #[doc(hidden)]
-    fn checks_linearizability(&self) -> bool {
-        false
-    }
-}
-
-/// The data that a [`Checker`] expects at the end of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum AwaitedData {
-    /// Messages that the drain consumes, as from a queue. The nodes of the workload's placement are
-    /// drained first, and the others only if messages are missing.
-    Messages,
-    /// Records that the drain leaves in place, as in a log. Every node is drained.
-    Records,
-    /// Writes that the final transactions must show.
-    Writes,
-    /// Elements that the reads of clients must show. Ordinary final reads are then recorded as `read`.
-    Elements,
-}
-
-/// The result of one checker.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The result of one checker. Its [verdict](Finding::verdict) follows from its fields.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Finding {
     /// Name of the checker, [`Checker::name`].
     pub checker: String,
     /// The keyspace checked, if the checker was limited to one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub keyspace: Option<String>,
-    /// The worst verdict of all keys.
-    pub verdict: Verdict,
     /// One sentence with what was checked and the result (`37 keys, 10 512 operations: all …`).
     pub summary: String,
     /// Violations, worst or earliest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub anomalies: Vec<Anomaly>,
+    /// What could not be decided: the first case of each reason and node.
+    #[serde(default)]
+    pub undecided: Vec<Undecided>,
+    /// What could not be decided, and was accepted by a waiver.
+    #[serde(default)]
+    pub waived: Vec<Waived>,
     /// For transactions, the verdict on every isolation level, in the order of [`Level::all`].
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub levels: Vec<LevelVerdict>,
 }
 
 impl Finding {
+    /// Creates a finding about all keys. It is valid until it gets anomalies or something undecided.
+    pub fn new(checker: &str, summary: impl Into<String>) -> Finding {
+        Finding {
+            checker: checker.to_owned(),
+            keyspace: None,
+            summary: summary.into(),
+            anomalies: Vec::new(),
+            undecided: Vec::new(),
+            waived: Vec::new(),
+            levels: Vec::new(),
+        }
+    }
+
+    /// Creates an unknown finding about all keys.
+    pub fn unknown(checker: &str, why: &Undecided) -> Finding {
+        Finding::new(checker, &why.detail).with_undecided([why.clone()])
+    }
+
+    /// Creates a finding about all keys from its summary, or from why there is none.
+    pub fn of(checker: &str, result: Result<String, Undecided>) -> Finding {
+        result.map_or_else(|why| Finding::unknown(checker, &why), |it| Finding::new(checker, it))
+    }
+
+    /// Limits this finding to `keyspace`.
+    #[must_use]
+    pub fn in_keyspace(self, keyspace: &Keyspace) -> Finding {
+        Finding { keyspace: keyspace.name().map(str::to_owned), ..self }
+    }
+
+    /// Sets the violations that were found.
+    #[must_use]
+    pub fn with_anomalies(self, anomalies: Vec<Anomaly>) -> Finding {
+        Finding { anomalies, ..self }
+    }
+
+    /// Adds what could not be decided.
+    #[must_use]
+    pub fn with_undecided(mut self, undecided: impl IntoIterator<Item = Undecided>) -> Finding {
+        for why in undecided {
+            if self.undecided.iter().all(|it| (it.reason, &it.node) != (why.reason, &why.node)) {
+                self.undecided.push(why);
+            }
+        }
+        self
+    }
+
+    /// Replaces the result with an unknown one of the same checker and keyspace.
+    #[must_use]
+    pub fn into_unknown(self, why: &Undecided) -> Finding {
+        Finding { keyspace: self.keyspace, ..Finding::unknown(&self.checker, why) }
+    }
+
+    /// Moves what `waivers` accept from `undecided` to `waived`.
+    pub fn waive(&mut self, waivers: &[Waiver]) {
+        let ruling = Ruling::of(false, self.undecided.drain(..).map(Gap::from), waivers);
+        self.undecided = ruling.undecided;
+        self.waived.extend(ruling.waived);
+    }
+
+    /// Returns `Invalid` if it has an anomaly, or else `Unknown` if anything is undecided.
+    pub fn verdict(&self) -> Verdict {
+        Verdict::of(!self.anomalies.is_empty(), &self.undecided)
+    }
+
+    /// Whether it is valid only because of a waiver, so that its property is not known to hold.
+    pub fn is_waived(&self) -> bool {
+        self.verdict() == Verdict::Valid && !self.waived.is_empty()
+    }
+
+    /// Returns why the finding is unknown, or why some keys of an invalid one are, in the order of the manual.
+    pub fn reasons(&self) -> Vec<Reason> {
+        self.undecided.iter().map(|it| it.reason).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Returns the summary with its reasons, as in `… [reason: starved, no-final-read]`.
+    pub fn summary_with_reasons(&self) -> String {
+        match self.reasons().into_iter().map(Reason::name).collect::<Vec<_>>().join(", ").as_str() {
+            "" => self.summary.clone(),
+            names => format!("{} [reason: {names}]", self.summary),
+        }
+    }
+
+    /// Returns an unknown finding if this one is unknown, or left something undecided beside its violations. A key
+    /// was decided even if its initial value had to be assumed.
+    #[doc(hidden)]
+    pub fn undecided_part(&self) -> Option<Finding> {
+        let is_undecided = self.verdict() == Verdict::Unknown
+            || self.undecided.iter().any(|it| it.reason != Reason::InitialValue);
+        is_undecided.then(|| Finding { anomalies: Vec::new(), levels: Vec::new(), ..self.clone() })
+    }
+
     /// Whether a [`ModelChecker`](crate::ModelChecker) made this finding. No certificate can prove
     /// it, because the verifier knows only the built-in models.
     pub fn uses_custom_model(&self) -> bool {
         self.checker == CUSTOM_MODEL
     }
 
-    /// Whether all its anomalies, if it has any, are of the kind `name`.
-    pub(crate) fn has_only(&self, name: &str) -> bool {
-        self.anomalies.iter().all(|anomaly| anomaly.name == name)
+    /// Whether all its anomalies, if it has any, are of this `kind`.
+    pub(crate) fn has_only(&self, kind: AnomalyKind) -> bool {
+        self.anomalies.iter().all(|anomaly| anomaly.kind == kind)
     }
+}
 
-    /// Creates a finding about all keys, without anomalies.
-    pub(crate) fn new(checker: &str, verdict: Verdict, summary: String) -> Finding {
-        let (checker, anomalies, levels) = (checker.to_owned(), Vec::new(), Vec::new());
-        Finding { checker, keyspace: None, verdict, summary, anomalies, levels }
-    }
+/// Also writes the verdict, for the programs of users.
+impl Serialize for Finding {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        #[serde(rename = "Finding")]
+        struct Written<'f> {
+            checker: &'f str,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            keyspace: Option<&'f str>,
+            verdict: Verdict,
+            summary: &'f str,
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            anomalies: &'f [Anomaly],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            undecided: &'f [Undecided],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            waived: &'f [Waived],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            levels: &'f [LevelVerdict],
+        }
 
-    /// Limits this finding to `keyspace`.
-    pub(crate) fn in_keyspace(self, keyspace: &Keyspace) -> Finding {
-        Finding { keyspace: keyspace.name().map(str::to_owned), ..self }
-    }
-
-    /// Sets the violations that were found.
-    pub(crate) fn with_anomalies(self, anomalies: Vec<Anomaly>) -> Finding {
-        Finding { anomalies, ..self }
+        let Finding { checker, keyspace, summary, anomalies, undecided, waived, levels } = self;
+        let (keyspace, verdict) = (keyspace.as_deref(), self.verdict());
+        Written { checker, keyspace, verdict, summary, anomalies, undecided, waived, levels }
+            .serialize(serializer)
     }
 }
 
@@ -163,12 +187,14 @@ pub struct LevelVerdict {
     pub anomaly: Option<String>,
 }
 
-/// One violation of a promise, with its witness.
+/// One violation of a property, with its counterexample.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Anomaly {
-    /// The established name of the anomaly: `stale read`, `lost acknowledged write`, `divergent
-    /// replicas`, …
+    /// What kind of violation it is. Files have only the name.
+    #[serde(skip)]
+    pub kind: AnomalyKind,
+    /// The name that reports show: that of its kind, or a more specific one such as `G2-item (write skew)`.
     pub name: String,
     /// The key on which the anomaly occurred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -185,9 +211,26 @@ pub struct Anomaly {
 }
 
 impl Anomaly {
-    /// Returns its kind, or `None` if a custom checker has named it.
-    pub fn kind(&self) -> Option<AnomalyKind> {
-        AnomalyKind::from_name(&self.name)
+    /// Creates an anomaly with the name of its `kind`.
+    pub fn new(
+        kind: AnomalyKind,
+        key: Option<String>,
+        witness: Vec<Operation>,
+        because: String,
+    ) -> Anomaly {
+        Anomaly { kind, name: kind.name().to_owned(), key, witness, because, cycle: Vec::new() }
+    }
+
+    /// Creates an anomaly with any `name`. Its kind is [`AnomalyKind::Custom`] unless the name is a built-in one.
+    pub fn named(
+        name: impl Into<String>,
+        key: Option<String>,
+        witness: Vec<Operation>,
+        because: String,
+    ) -> Anomaly {
+        let name = name.into();
+        let kind = AnomalyKind::from_name(&name).unwrap_or_default();
+        Anomaly { kind, name, key, witness, because, cycle: Vec::new() }
     }
 }
 

@@ -77,8 +77,7 @@ impl Finding {
         let crashes = if crashes.len() == self.anomalies.len() { &crashes[..] } else { &[] };
         let occurrence = |(index, anomaly): (usize, &Anomaly)| {
             let mut signature = Signature::new(&self.checker, &anomaly.name);
-            let crash =
-                crashes.get(index).filter(|_| anomaly.kind() == Some(AnomalyKind::NodeCrash));
+            let crash = crashes.get(index).filter(|_| anomaly.kind == AnomalyKind::NodeCrash);
             if let Some((time, crash)) = crash {
                 signature.cause = Some(hash(&CrashCause::of(crash).words()));
                 return Occurrence {
@@ -98,35 +97,35 @@ impl Finding {
 /// Returns what tells two failures of one kind apart, if anything does.
 fn cause(anomaly: &Anomaly, history: Option<&History>) -> Option<String> {
     let words = |text: &str| constant_words(last_line(text)).collect::<Vec<_>>().join(" ");
-    match anomaly.kind() {
-        Some(AnomalyKind::NodeCrash) => {
+    match anomaly.kind {
+        AnomalyKind::NodeCrash => {
             CrashCause::from_explanation(&anomaly.because).map(CrashCause::words)
         }
-        Some(AnomalyKind::FailedAssertion) => anomaly.key.clone(),
-        Some(AnomalyKind::FailedTestCommand) => {
+        AnomalyKind::FailedAssertion => anomaly.key.clone(),
+        AnomalyKind::FailedTestCommand => {
             let error = anomaly.witness.first()?.error.as_deref().unwrap_or_default();
             Some(format!("{} {}", anomaly.key.as_ref()?, words(error)))
         }
-        Some(AnomalyKind::ConvergenceTimeout) => {
+        AnomalyKind::ConvergenceTimeout => {
             history?.notes_of::<Quiesce>().next_back()?.because.as_deref().map(words)
         }
-        Some(AnomalyKind::FailedRecovery) => {
+        AnomalyKind::FailedRecovery => {
             history?.notes_of::<CrashRecovery>().find_map(|it| it.error).as_deref().map(words)
         }
-        Some(_) => None,
         // This is the user's own text.
-        None => anomaly.witness.is_empty().then(|| words(&anomaly.because)),
+        AnomalyKind::Custom => anomaly.witness.is_empty().then(|| words(&anomaly.because)),
+        _ => None,
     }
 }
 
 fn nodes(anomaly: &Anomaly, history: Option<&History>) -> Vec<String> {
     let has_key = |key: &String| anomaly.key.as_ref() == Some(key);
-    let mut nodes: Vec<String> = match (anomaly.kind(), history) {
-        (Some(AnomalyKind::FailedAssertion), Some(history)) => {
+    let mut nodes: Vec<String> = match (anomaly.kind, history) {
+        (AnomalyKind::FailedAssertion, Some(history)) => {
             let notes = history.notes_of::<Assertions>();
             notes.filter(|it| it.failed.keys().any(has_key)).map(|it| it.node).collect()
         }
-        (Some(AnomalyKind::PostRecoveryOutage), Some(history)) => {
+        (AnomalyKind::PostRecoveryOutage, Some(history)) => {
             history.notes_of::<Unserved>().filter(|it| has_key(&it.key)).map(|it| it.node).collect()
         }
         _ => anomaly.witness.iter().filter_map(|it| it.node.clone()).collect(),

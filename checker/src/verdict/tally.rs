@@ -1,7 +1,7 @@
 //! Combines the results of single keys into one finding: one verdict, one summary, the anomalies in
 //! order.
 
-use crate::finding::{Anomaly, Finding, Verdict};
+use crate::finding::{Anomaly, Finding};
 use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
 use crate::verdict::reason::{Reason, Undecided};
@@ -25,7 +25,7 @@ pub(crate) struct Tally {
     operations: usize,
     kept: usize,
     open: Vec<(String, String)>,
-    reasons: Vec<Reason>,
+    undecided: Vec<Undecided>,
     broken: Vec<(String, String)>,
     anomalies: Vec<Anomaly>,
 }
@@ -36,13 +36,21 @@ impl Tally {
     pub(crate) fn of(keys: impl IntoIterator<Item = (String, usize, KeyResult)>) -> Tally {
         let (open, broken, anomalies) = (Vec::new(), Vec::new(), Vec::new());
         let mut tally =
-            Tally { operations: 0, kept: 0, open, reasons: Vec::new(), broken, anomalies };
+            Tally { operations: 0, kept: 0, open, undecided: Vec::new(), broken, anomalies };
         for (key, operations, judgement) in keys {
             tally.operations += operations;
             match judgement {
                 KeyResult::Kept => tally.kept += 1,
                 KeyResult::Open(why) => {
-                    tally.reasons.push(why.reason);
+                    if tally
+                        .undecided
+                        .iter()
+                        .all(|it| (it.reason, &it.node) != (why.reason, &why.node))
+                    {
+                        let mut first = why.clone();
+                        first.detail = of_key(&key, &why.detail);
+                        tally.undecided.push(first);
+                    }
                     tally.open.push((key, why.detail));
                 }
                 KeyResult::Broken(anomalies) => {
@@ -76,10 +84,9 @@ impl Tally {
                 format!("{sums}: {}", parts.join(", "))
             }
         };
-        let verdict = if self.broken.is_empty() { Verdict::Valid } else { Verdict::Invalid };
-        Finding::new(checker, verdict, summary)
-            .at_best_unknown(self.reasons)
-            .at_best_unknown((keys == 0).then_some(Reason::NothingSucceeded))
+        Finding::new(checker, summary)
+            .with_undecided(self.undecided)
+            .with_undecided((keys == 0).then(|| Reason::NothingSucceeded.because("no operations")))
             .in_keyspace(keyspace)
             .with_anomalies(self.anomalies)
     }

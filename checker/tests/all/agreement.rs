@@ -48,8 +48,8 @@ fn a_history_is_judged_as_its_keys_are_in_files_of_their_own() {
             judge.check(&History::from_events(events).expect("a key is a history"))
         });
         let whole = judge.check(&whole);
-        let worst = Verdict::worst(apart.iter().map(|finding| finding.verdict));
-        assert_eq!(whole.verdict, worst, "seed {seed}: {}", whole.summary);
+        let worst = Verdict::worst(apart.iter().map(|finding| finding.verdict()));
+        assert_eq!(whole.verdict(), worst, "seed {seed}: {}", whole.summary);
         let mut names: Vec<String> = whole.anomalies.iter().map(|it| it.name.clone()).collect();
         let parts = apart.iter().flat_map(|finding| &finding.anomalies);
         let mut parts: Vec<String> = parts.map(|anomaly| anomaly.name.clone()).collect();

@@ -129,8 +129,8 @@ fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> [usize; 3] {
         }
         let (consistent, convergent) = oracle(&known, &mut orders);
         let (cc, ccv) = judged(&drawn);
-        assert_eq!(cc.verdict, word(consistent), "seed {seed}: {drawn:#?} {cc:#?}");
-        assert_eq!(ccv.verdict, word(convergent), "seed {seed}: {drawn:#?} {ccv:#?}");
+        assert_eq!(cc.verdict(), word(consistent), "seed {seed}: {drawn:#?} {cc:#?}");
+        assert_eq!(ccv.verdict(), word(convergent), "seed {seed}: {drawn:#?} {ccv:#?}");
         for anomaly in cc.anomalies.iter().chain(&ccv.anomalies) {
             let alone = canonical::replay(&anomaly.witness);
             let again = Causal::new("k").convergent().check(&alone);
@@ -257,7 +257,7 @@ fn what_only_real_time_forbids_is_causal() {
 fn a_value_written_twice_leaves_the_verdict_open_but_hides_no_violation() {
     let twice = [deed(0, 0, Write(1)), deed(1, 0, Write(1)), deed(2, 0, Read(1))];
     let (finding, _) = judged(&twice);
-    assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
     assert!(finding.summary.contains("several possible writers"), "{}", finding.summary);
     let and_worse = [&twice[..], &[deed(3, 1, Write(5)), deed(3, 1, Read(0))]].concat();
     assert_eq!(names(&and_worse).0, ["WriteCOInitRead"]);
@@ -271,7 +271,7 @@ fn a_key_that_is_no_register_is_left_out_and_said() {
     }
     let history = checker::History::from_events(events).unwrap();
     let finding = Causal::new("k").check(&history);
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(
         finding.summary.contains("k:1: line 3: append is not a register operation"),
         "{}",

@@ -297,7 +297,7 @@ fn every_verdict_on_made_up_histories_is_proven() {
             let proven = verify(&history, &certificate).unwrap_or_else(|refuted| {
                 panic!("{kind:?}, seed {seed}: {refuted}\n{certificate:#?}\n{history:#?}")
             });
-            assert_eq!(proven, judge.check(&history).verdict, "{kind:?}, seed {seed}");
+            assert_eq!(proven, judge.check(&history).verdict(), "{kind:?}, seed {seed}");
             valid += usize::from(proven == Verdict::Valid);
             invalid += usize::from(proven == Verdict::Invalid);
         }
@@ -391,7 +391,7 @@ fn an_order_of_causes_holds_each_behind_its_own() {
 fn proven(property: Property, history: &History, seed: u64) -> Verdict {
     let terms = Terms::default();
     let mut certificate = property.certificate(history, &terms).unwrap();
-    let verdict = property.checker(&terms).check(history).verdict;
+    let verdict = property.checker(&terms).check(history).verdict();
     let proven = verify(history, &certificate);
     assert_eq!(proven, Ok(verdict), "{property}, seed {seed}: {certificate:#?}\n{history:#?}");
     let lines = history.operations().iter().map(checker::Operation::line);

@@ -56,7 +56,7 @@ fn history(script: &str) -> History {
 
 /// Returns a letter for each rule: `I` if it is violated, and otherwise `-`.
 fn violations<C: Checker>(script: &str, checker: impl Fn(Conflicts) -> C) -> String {
-    let letter = |rule| match checker(rule).check(&history(script)).verdict {
+    let letter = |rule| match checker(rule).check(&history(script)).verdict() {
         Verdict::Valid => '-',
         Verdict::Invalid => 'I',
         Verdict::Unknown => panic!("{script} is unknown"),
@@ -139,7 +139,7 @@ fn a_key_needs_all_its_replicas_however_many_nodes_disown_it() {
             copies.iter().zip(1..).map(|(it, node)| format!("; 9 n{node} read-replica {it}"));
         let history = history(&format!("1 n1 write 1{}", reads.collect::<String>()));
         let finding = LostWrites::new("k").with_replicas(replicas).check(&history);
-        assert_eq!(finding.verdict == Verdict::Valid, is_valid, "{}", finding.summary);
+        assert_eq!(finding.verdict() == Verdict::Valid, is_valid, "{}", finding.summary);
         assert_eq!(finding.reasons().contains(&Reason::ReplicaCount), !is_valid);
     }
 }

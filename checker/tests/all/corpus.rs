@@ -19,7 +19,7 @@ fn every_history_of_the_corpus_is_judged_as_its_name_says() {
     let wrong: Vec<String> = all
         .iter()
         .map(|recorded| (recorded, judge(recorded)))
-        .filter(|(recorded, finding)| finding.verdict.to_string() != recorded.verdict)
+        .filter(|(recorded, finding)| finding.verdict().to_string() != recorded.verdict)
         .map(|(it, finding)| format!("{}/{}.{}: {finding:#?}", it.folder, it.name, it.verdict))
         .collect();
     assert!(wrong.is_empty(), "{} of {}:\n{}", wrong.len(), all.len(), wrong.join("\n"));
@@ -126,7 +126,7 @@ fn an_export_of_one_key_is_judged_as_its_history_was() {
         // The first operation of the export writes the initial value of the register.
         let (folder, name) = (recorded.folder.clone(), recorded.name.clone());
         let again = Recorded { folder, name, verdict: recorded.verdict.clone(), history };
-        let told = judge(&again).verdict.to_string();
+        let told = judge(&again).verdict().to_string();
         let text = String::from_utf8_lossy(&text);
         assert_eq!(told, recorded.verdict, "{}/{}:\n{text}", recorded.folder, recorded.name);
         exported += 1;

@@ -109,12 +109,12 @@ fn verdicts_and_certificates_agree_with_the_oracle() {
             continue;
         }
         let expected = if has_order(&all, &[], 1) { Verdict::Valid } else { Verdict::Invalid };
-        assert_eq!(fifo().check(&history).verdict, expected, "seed {seed}");
+        assert_eq!(fifo().check(&history).verdict(), expected, "seed {seed}");
         assert_eq!(certified(&history), expected, "seed {seed}");
         invalid += u64::from(expected == Verdict::Invalid);
         let needs_model = expected == Verdict::Invalid && has_order(&all, &[], usize::MAX);
         let expected = if needs_model { Verdict::Unknown } else { expected };
-        assert_eq!(inferred().check(&history).verdict, expected, "seed {seed}");
+        assert_eq!(inferred().check(&history).verdict(), expected, "seed {seed}");
     }
     assert!((histories / 5..histories * 4 / 5).contains(&invalid), "{invalid} invalid");
 }
@@ -123,7 +123,7 @@ fn verdicts_and_certificates_agree_with_the_oracle() {
 fn a_correct_queue_with_timeouts_is_certified() {
     for seed in 0..quick_or_full(3, 300) {
         let history = History::from_events(long_run(seed)).unwrap();
-        assert_eq!(inferred().check(&history).verdict, Verdict::Valid, "seed {seed}");
+        assert_eq!(inferred().check(&history).verdict(), Verdict::Valid, "seed {seed}");
         assert_eq!(certified(&history), Verdict::Valid, "seed {seed}");
     }
 }

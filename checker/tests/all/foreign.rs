@@ -25,7 +25,9 @@ fn terms() -> Terms {
 }
 
 pub(crate) fn verdict(history: &History) -> Verdict {
-    Verdict::worst(check_all(history, &for_history(history, &terms())).iter().map(|it| it.verdict))
+    Verdict::worst(
+        check_all(history, &for_history(history, &terms())).iter().map(|it| it.verdict()),
+    )
 }
 
 /// Returns the verdict on `promise`, which its certificate must prove.
@@ -33,8 +35,8 @@ pub(crate) fn certified(history: &History, promise: &str) -> Verdict {
     let promise: Property = promise.parse().unwrap();
     let finding = promise.checker(&terms()).check(history);
     let certificate = promise.certificate(history, &terms()).unwrap();
-    assert_eq!(verify(history, &certificate), Ok(finding.verdict), "{finding:?} {certificate:?}");
-    finding.verdict
+    assert_eq!(verify(history, &certificate), Ok(finding.verdict()), "{finding:?} {certificate:?}");
+    finding.verdict()
 }
 
 #[test]
@@ -188,7 +190,7 @@ fn a_register_is_invalid_exactly_if_no_initial_value_explains_it() {
     for log in test_size::sample(0..5_000).map(random_register) {
         let history = read(&log);
         let is_invalid = |history: &History, terms: &Terms| {
-            Property::Linearizability.checker(terms).check(history).verdict == Invalid
+            Property::Linearizability.checker(terms).check(history).verdict() == Invalid
         };
         let mut values = (0..4).map(Value::Int).chain([Value::Nil]);
         let always =

@@ -359,7 +359,7 @@ fn verdict_in(order: Order, text: &str) -> (Verdict, bool) {
     let options = Options { order, ..Options::default() };
     let history = History::read(text.as_bytes(), &options).unwrap();
     let found = Linearizability::register(Keyspace::all()).check(&history);
-    (found.verdict, history.times_go_back())
+    (found.verdict(), history.times_go_back())
 }
 
 #[test]

@@ -80,16 +80,16 @@ fn repeated(lies: u32) -> History {
 fn a_search_out_of_configurations_is_unknown_and_says_where() {
     let small = Budget { configurations: 20, ..Budget::default() };
     let finding = Linearizability::register("r").within(small).check(&repeated(0));
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     insta::assert_snapshot!(finding.summary, @"1 key, 400 operations: 0 linearizable, 1 unknown (r:1: the search gave up after 20 configurations; linearizable up to line 32) [reason: search-limit]; 1 key by search of 21 configurations");
-    assert_eq!(Linearizability::register("r").check(&repeated(0)).verdict, Verdict::Valid);
+    assert_eq!(Linearizability::register("r").check(&repeated(0)).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn a_search_out_of_bytes_is_unknown() {
     let small = Budget { bytes: 2_000, ..Budget::default() };
     let finding = Linearizability::register("r").within(small).check(&repeated(0));
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(finding.summary.contains("2000 bytes"), "{}", finding.summary);
 }
 
@@ -97,7 +97,7 @@ fn a_search_out_of_bytes_is_unknown() {
 fn a_search_whose_time_is_up_is_unknown() {
     let stopped = Budget { stop: Some(Arc::new(AtomicBool::new(true))), ..Budget::default() };
     let finding = Linearizability::register("r").within(stopped).check(&repeated(0));
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(finding.summary.contains("at its time limit"), "{}", finding.summary);
 }
 
@@ -120,7 +120,7 @@ fn a_violation_outranks_an_unknown_key() {
     let history = interleave(told, &mut rng);
     let small = Budget { configurations: 5, ..Budget::default() };
     let finding = Linearizability::register("r").within(small).check(&history);
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert!(finding.summary.contains("1 unknown (r:1"), "{}", finding.summary);
     assert!(finding.anomalies.iter().all(|anomaly| anomaly.key.as_deref() == Some("r:2")));
 }
@@ -134,7 +134,7 @@ fn keys_that_kept_a_promise_do_not_outweigh_an_unknown_one() {
     };
     let read = event(1, "invoke", "read", "r:1") + &event(2, "ok", "read", "r:1");
     let swap = event(3, "invoke", "cas", "r:2") + &event(4, "ok", "cas", "r:2");
-    let judged = |text: &str| Linearizability::register("r").check(&parse(text)).verdict;
+    let judged = |text: &str| Linearizability::register("r").check(&parse(text)).verdict();
     assert_eq!(judged(&read), Verdict::Valid);
     assert_eq!(judged(&(read + &swap)), Verdict::Unknown);
 }
@@ -160,10 +160,10 @@ fn anomalies_come_in_the_order_in_which_they_became_certain() {
 #[test]
 fn a_checker_judges_its_own_keyspace_alone() {
     let history = recorded("register-stale-read.invalid");
-    assert_eq!(Linearizability::register("register").check(&history).verdict, Verdict::Invalid);
+    assert_eq!(Linearizability::register("register").check(&history).verdict(), Verdict::Invalid);
     for name in ["other", "regi", "register:7"] {
         let other = Linearizability::register(name).check(&history);
-        assert_eq!(other.verdict, Verdict::Unknown, "{}", other.summary);
+        assert_eq!(other.verdict(), Verdict::Unknown, "{}", other.summary);
         assert_eq!(other.keyspace.as_deref(), Some(name));
     }
 }
@@ -171,19 +171,19 @@ fn a_checker_judges_its_own_keyspace_alone() {
 #[test]
 fn fewer_replicas_than_promised_is_unknown() {
     let history = recorded("set-node-without-a-copy.valid");
-    assert_eq!(Convergence::new("set").check(&history).verdict, Verdict::Valid);
-    assert_eq!(Convergence::new("set").with_replicas(2).check(&history).verdict, Verdict::Valid);
+    assert_eq!(Convergence::new("set").check(&history).verdict(), Verdict::Valid);
+    assert_eq!(Convergence::new("set").with_replicas(2).check(&history).verdict(), Verdict::Valid);
     let three = Convergence::new("set").with_replicas(3).check(&history);
-    assert_eq!(three.verdict, Verdict::Unknown);
+    assert_eq!(three.verdict(), Verdict::Unknown);
     assert!(three.summary.contains("2 of 3 replicas were read"), "{}", three.summary);
 }
 
 #[test]
 fn a_write_may_be_lost_on_a_replica_nobody_heard_of() {
     let history = recorded("set-node-without-a-copy.valid");
-    assert_eq!(LostWrites::new("set").with_replicas(2).check(&history).verdict, Verdict::Valid);
+    assert_eq!(LostWrites::new("set").with_replicas(2).check(&history).verdict(), Verdict::Valid);
     let three = LostWrites::new("set").with_replicas(3).check(&history);
-    assert_eq!(three.verdict, Verdict::Unknown);
+    assert_eq!(three.verdict(), Verdict::Unknown);
     assert!(three.summary.contains("2 of 3 replicas were read"), "{}", three.summary);
 }
 
@@ -193,7 +193,7 @@ fn a_silent_node_matters_only_while_copies_are_missing() {
     for (replicas, verdict) in [(2, Verdict::Valid), (3, Verdict::Unknown)] {
         let lost = LostWrites::new("set").with_replicas(replicas).check(&history);
         let apart = Convergence::new("set").with_replicas(replicas).check(&history);
-        assert_eq!((lost.verdict, apart.verdict), (verdict, verdict), "{replicas}");
+        assert_eq!((lost.verdict(), apart.verdict()), (verdict, verdict), "{replicas}");
     }
 }
 
@@ -201,7 +201,7 @@ fn a_silent_node_matters_only_while_copies_are_missing() {
 fn a_read_of_a_value_nobody_wrote_is_no_fresh_read() {
     for name in ["register-value-from-nowhere.invalid", "set-phantom-shown-to-a-client.invalid"] {
         let finding = StaleReads::new(Keyspace::all()).check(&recorded(name));
-        assert_eq!(finding.verdict, Verdict::Invalid, "{name}");
+        assert_eq!(finding.verdict(), Verdict::Invalid, "{name}");
         assert_eq!(finding.anomalies[0].name, "read of a value never written", "{name}");
     }
 }
@@ -209,38 +209,38 @@ fn a_read_of_a_value_nobody_wrote_is_no_fresh_read() {
 #[test]
 fn a_reply_of_the_wrong_shape_is_not_judged_fresh() {
     let finding = StaleReads::new("set").check(&recorded("set-read-as-a-number.unknown"));
-    assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
 }
 
 #[test]
 fn a_key_whose_replicas_nobody_read_is_unknown() {
     let finding = Convergence::new("set").check(&recorded("set-read-by-clients-alone.valid"));
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(finding.summary.contains("no replica was read"), "{}", finding.summary);
 }
 
 #[test]
 fn too_few_faults_are_unknown() {
     let history = recorded("faults-with-evidence.valid");
-    assert_eq!(Faults::new().at_least(1).check(&history).verdict, Verdict::Valid);
+    assert_eq!(Faults::new().at_least(1).check(&history).verdict(), Verdict::Valid);
     let finding = Faults::new().at_least(2).check(&history);
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(finding.summary.contains("1 injected, but at least 2"), "{}", finding.summary);
 }
 
 #[test]
 fn a_keyspace_nobody_was_served_in_is_unknown() {
     let history = recorded("register-in-order.valid");
-    assert_eq!(Activity::new("register").check(&history).verdict, Verdict::Valid);
-    assert_eq!(Activity::new("set").check(&history).verdict, Verdict::Unknown);
+    assert_eq!(Activity::new("register").check(&history).verdict(), Verdict::Valid);
+    assert_eq!(Activity::new("set").check(&history).verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn a_run_none_of_whose_updates_was_acknowledged_is_unknown() {
     let history = recorded("register-nothing-but-an-unanswered-write.valid");
     let activity = || Activity::new("register");
-    assert_eq!(activity().check(&history).verdict, Verdict::Valid);
-    assert_eq!(activity().needing_updates().check(&history).verdict, Verdict::Unknown);
+    assert_eq!(activity().check(&history).verdict(), Verdict::Valid);
+    assert_eq!(activity().needing_updates().check(&history).verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -266,7 +266,7 @@ fn what_may_have_done_anything_leaves_a_key_unknown() {
         Box::new(LostWrites::new("register")),
     ];
     for finding in check_all(&history, &judges) {
-        assert_eq!(finding.verdict, Verdict::Unknown, "{finding:?}");
+        assert_eq!(finding.verdict(), Verdict::Unknown, "{finding:?}");
         assert!(finding.summary.contains("unknown operation increment"), "{finding:?}");
     }
 }
@@ -275,14 +275,14 @@ fn what_may_have_done_anything_leaves_a_key_unknown() {
 fn stale_reads_are_counted_and_their_lateness_measured() {
     let history = recorded("register-stale-read.invalid");
     let finding = StaleReads::new("register").check(&history);
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert_eq!(finding.anomalies[0].name, "stale read");
     // The write was acknowledged at 4 ms, and the read began at 5 ms.
     assert!(finding.summary.starts_with("1 of 1 read stale, the worst by 1.000 ms"), "{finding:?}");
     let initial = recorded("register-nil-after-write.invalid");
-    assert_eq!(StaleReads::new("register").check(&initial).verdict, Verdict::Invalid);
+    assert_eq!(StaleReads::new("register").check(&initial).verdict(), Verdict::Invalid);
     let twin = recorded("register-read-during-write.valid");
-    assert_eq!(StaleReads::new("register").check(&twin).verdict, Verdict::Valid);
+    assert_eq!(StaleReads::new("register").check(&twin).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -308,9 +308,9 @@ fn whatever_is_linearizable_has_no_stale_read() {
             let history = history(plan, &mut rng(seed));
             let strict = Linearizability::register("r").check(&history);
             let weak = StaleReads::new("r").check(&history);
-            if weak.verdict == Verdict::Invalid {
+            if weak.verdict() == Verdict::Invalid {
                 stale += 1;
-                assert_eq!(strict.verdict, Verdict::Invalid, "seed {seed}: {weak:#?}");
+                assert_eq!(strict.verdict(), Verdict::Invalid, "seed {seed}: {weak:#?}");
             }
         }
     }
@@ -329,6 +329,6 @@ fn a_register_with_compare_and_set_and_delete_gets_a_verdict() {
         let history = History::parse(events.concat().join("\n").as_bytes()).unwrap();
         let checkers = checker::for_history(&history, &checker::Terms::default());
         let findings = checker::check_all(&history, &checkers);
-        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict)), verdict, "{findings:?}");
+        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict())), verdict, "{findings:?}");
     }
 }

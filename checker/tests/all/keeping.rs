@@ -260,15 +260,15 @@ fn every_element_of_a_set_fares_as_the_definitions_say() {
         };
         let context = || format!("seed {seed}: {told:?} {finding:#?} {:#?}", history.operations());
         if !history.operations().iter().any(|o| o.f == Function::Add || !shown(o).is_empty()) {
-            assert_eq!(finding.verdict, Verdict::Unknown);
+            assert_eq!(finding.verdict(), Verdict::Unknown);
             continue;
         }
-        assert_eq!(finding.verdict, verdict, "{}", context());
+        assert_eq!(finding.verdict(), verdict, "{}", context());
         if told.stale > 0 {
-            assert_eq!(strict.verdict, Verdict::Invalid, "{}", context());
+            assert_eq!(strict.verdict(), Verdict::Invalid, "{}", context());
             assert!(names(&strict).contains("stale read"), "{}", context());
         } else {
-            assert_eq!(strict.verdict, verdict, "{}", context());
+            assert_eq!(strict.verdict(), verdict, "{}", context());
         }
         let names = names(&finding);
         assert_eq!(names.contains("lost element"), told.lost > 0, "{}", context());
@@ -373,7 +373,7 @@ fn writes_are_kept_as_defined(used: Use, seeds: u64) {
         let names = names(&finding);
         assert_eq!(names.contains("lost acknowledged write"), is_lost, "{}", context());
         assert_eq!(sources_are_named(&names), is_unsourced, "{}", context());
-        assert_eq!(finding.verdict, verdict, "{}", context());
+        assert_eq!(finding.verdict(), verdict, "{}", context());
         seen[verdict as usize] += 1;
     }
     assert!(seen.iter().all(|count| *count as u64 > scaled(seeds / 20)), "{seen:?}");
@@ -430,7 +430,7 @@ fn what_is_gone_stays_away_as_defined(used: Use) {
             (false, true) => Verdict::Unknown,
             (false, false) => Verdict::Valid,
         };
-        assert_eq!(finding.verdict, verdict, "seed {seed}: {finding:#?} {all:#?}");
+        assert_eq!(finding.verdict(), verdict, "seed {seed}: {finding:#?} {all:#?}");
         seen[verdict as usize] += 1;
     }
     assert!(seen.iter().all(|count| *count > scaled(200)), "{seen:?}");
@@ -473,7 +473,7 @@ fn replicas_converge_as_defined() {
             (false, _, false) => Verdict::Valid,
         };
         let finding = Convergence::new("k").check(&history);
-        assert_eq!(finding.verdict, verdict, "seed {seed}: {finding:#?} {all:#?}");
+        assert_eq!(finding.verdict(), verdict, "seed {seed}: {finding:#?} {all:#?}");
         seen[verdict as usize] += 1;
     }
     assert!(seen.iter().all(|count| *count > scaled(200)), "{seen:?}");

@@ -113,7 +113,11 @@ fn agree(shape: Shape, seeds: std::ops::Range<u64>) -> (usize, usize) {
         if history.operations().iter().any(|operation| matches!(operation.outcome, Outcome::Ok(_)))
         {
             let verdict = if truth { Verdict::Valid } else { Verdict::Invalid };
-            assert_eq!(finding.verdict, verdict, "checker, seed {seed}: {finding:#?} {history:#?}");
+            assert_eq!(
+                finding.verdict(),
+                verdict,
+                "checker, seed {seed}: {finding:#?} {history:#?}"
+            );
         }
         if truth {
             good += 1;
@@ -215,7 +219,11 @@ fn registers_that_began_with_a_value_are_judged_as_by_every_order() {
             let begun = with_one_for_nil(&history);
             let finding = checker_for(shape).check(&begun);
             let verdict = if truth { Verdict::Valid } else { Verdict::Invalid };
-            assert_eq!(finding.verdict, verdict, "{shape:?}, seed {seed}: {finding:#?} {begun:#?}");
+            assert_eq!(
+                finding.verdict(),
+                verdict,
+                "{shape:?}, seed {seed}: {finding:#?} {begun:#?}"
+            );
             seen[usize::from(truth)] += 1;
         }
         assert!(seen.iter().all(|count| *count > scaled(3_000)), "{shape:?}: {seen:?}");

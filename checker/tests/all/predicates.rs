@@ -34,7 +34,7 @@ fn an_anomaly_violates_only_the_levels_that_forbid_it() {
         assert_eq!(finding.anomalies.first().map(|it| &*it.name), Some(parts[0]), "{case}");
         assert!(finding.anomalies[0].because.contains("select("), "{finding:?}");
         assert!(
-            parts[1].is_empty() || check(parts[1], parts[3]).verdict == Verdict::Valid,
+            parts[1].is_empty() || check(parts[1], parts[3]).verdict() == Verdict::Valid,
             "{case}"
         );
     }
@@ -53,7 +53,7 @@ fn a_select_that_shows_no_version_leaves_the_verdict_unknown() {
         "ok [:append 2 8]; ok [:select 8 []]",
     ] {
         let finding = check("strict-serializable", &format!("ok [:w 1 7]; {rest}"));
-        assert_eq!(finding.verdict, Verdict::Unknown, "{rest}");
+        assert_eq!(finding.verdict(), Verdict::Unknown, "{rest}");
     }
 }
 
@@ -109,6 +109,6 @@ proptest! {
             text.push(words.join(" "));
         }
         let expected = if has_serial_order(0, &all) { Verdict::Valid } else { Verdict::Invalid };
-        prop_assert_eq!(check("serializable", &text.join(";")).verdict, expected, "{:?}", text);
+        prop_assert_eq!(check("serializable", &text.join(";")).verdict(), expected, "{:?}", text);
     }
 }

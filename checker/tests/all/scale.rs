@@ -67,13 +67,13 @@ fn many_keys_of_unique_values_are_judged_and_one_stale_read_is_found() {
     let started = std::time::Instant::now();
     let finding = checker.check(&history);
     println!("{} operations: {:?}", history.operations().len(), started.elapsed());
-    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Valid, "{}", finding.summary);
 
     let broken = with_one_stale_read(&history);
     let started = std::time::Instant::now();
     let finding = checker.check(&broken);
     println!("one stale read: {:?}", started.elapsed());
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert_eq!(finding.anomalies.len(), 1);
     assert_eq!(finding.anomalies[0].name, "stale read");
     assert_eq!(finding.anomalies[0].key.as_deref(), Some(LAST_KEY));
@@ -85,7 +85,7 @@ fn many_keys_of_repeated_values_are_judged_by_search() {
     let started = std::time::Instant::now();
     let finding = Linearizability::register("register").check(&history);
     println!("{} operations by search: {:?}", history.operations().len(), started.elapsed());
-    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Valid, "{}", finding.summary);
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn many_keys_deleted_now_and_then_are_judged_by_search() {
     let started = std::time::Instant::now();
     let finding = Linearizability::register("register").check(&history);
     println!("{} operations with deletes: {:?}", history.operations().len(), started.elapsed());
-    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Valid, "{}", finding.summary);
 
     let broken = with_one_stale_read(&history);
     let started = std::time::Instant::now();

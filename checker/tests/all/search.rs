@@ -168,7 +168,7 @@ fn judged(kind: Kind, history: &History, truth: bool, seed: u64) {
         return;
     }
     let verdict = if truth { Verdict::Valid } else { Verdict::Invalid };
-    assert_eq!(finding.verdict, verdict, "{kind:?}, seed {seed}: {finding:#?}");
+    assert_eq!(finding.verdict(), verdict, "{kind:?}, seed {seed}: {finding:#?}");
     for anomaly in &finding.anomalies {
         let alone = canonical::replay(&anomaly.witness);
         assert!(!oracle(kind, &alone), "{kind:?}, seed {seed}: {anomaly:#?}");

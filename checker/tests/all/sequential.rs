@@ -43,16 +43,16 @@ fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize, usize) {
         }
         let truth = has_order(&known, 0, [0; 2]);
         let finding = judge(&drawn);
-        assert_eq!(finding.verdict, word(truth), "seed {seed}: {drawn:#?} {finding:#?}");
+        assert_eq!(finding.verdict(), word(truth), "seed {seed}: {drawn:#?} {finding:#?}");
         let each = (0..2).all(|key| {
             let own: Vec<Deed> = known.iter().copied().filter(|deed| deed.key == key).collect();
             has_order(&own, 0, [0; 2])
         });
-        assert_eq!(by_key(&drawn).verdict, word(each), "seed {seed}: {drawn:#?}");
+        assert_eq!(by_key(&drawn).verdict(), word(each), "seed {seed}: {drawn:#?}");
         for anomaly in &finding.anomalies {
             let alone = canonical::replay(&anomaly.witness);
             let again = Sequential::new("k").check(&alone);
-            assert_eq!(again.verdict, Verdict::Invalid, "seed {seed}: {anomaly:#?}");
+            assert_eq!(again.verdict(), Verdict::Invalid, "seed {seed}: {anomaly:#?}");
             unnamed += usize::from(anomaly.name == "no sequential order");
         }
         if truth { good += 1 } else { bad += 1 }
@@ -95,25 +95,25 @@ fn store_buffering_is_not_sequential() {
         deed(2, 1, Read(2)),
     ];
     let finding = judge(&deeds);
-    assert_eq!(finding.verdict, Verdict::Invalid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Invalid, "{}", finding.summary);
     assert_eq!(finding.anomalies[0].name, "no sequential order");
     assert_eq!(finding.anomalies[0].witness.len(), 4, "{:#?}", finding.anomalies[0]);
     // Each key alone has a valid order: sequential consistency is not local.
-    assert_eq!(by_key(&deeds).verdict, Verdict::Valid);
+    assert_eq!(by_key(&deeds).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn two_swaps_of_one_value_have_no_order() {
     let deeds = [deed(0, 0, Write(1)), deed(1, 0, Cas(1, 2)), deed(2, 0, Cas(1, 3))];
     let finding = judge(&deeds);
-    assert_eq!((finding.verdict, finding.anomalies[0].witness.len()), (Verdict::Invalid, 3));
+    assert_eq!((finding.verdict(), finding.anomalies[0].witness.len()), (Verdict::Invalid, 3));
 }
 
 #[test]
 fn what_only_real_time_forbids_is_sequential() {
     let deeds =
         [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(2, 0, Read(1)), deed(3, 0, Read(2))];
-    assert_eq!(judge(&deeds).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -126,12 +126,12 @@ fn out_of_budget_the_summary_says_what_is_known_of_each_key() {
         .collect();
     let budget = Budget { configurations: 3, ..Budget::default() };
     let finding = Sequential::new("k").within(budget).check(&history_of(&deeds));
-    assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
     assert!(
         finding.summary.contains("of 2 keys sequentially consistent when checked separately"),
         "{}",
         finding.summary
     );
     assert!(finding.summary.contains("gave up after 3 configurations"), "{}", finding.summary);
-    assert_eq!(judge(&deeds).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds).verdict(), Verdict::Valid);
 }

@@ -99,7 +99,7 @@ fn what_was_served_is_told_by_the_faults_in_force() {
     (0..5).for_each(|step| script.read(3100 + 100 * step, 50, "n1", Kind::Ok));
     script.read(3900, 100, "n2", Kind::Ok);
     let finding = script.served();
-    assert_eq!(finding.verdict, Verdict::Valid);
+    assert_eq!(finding.verdict(), Verdict::Valid);
     assert_eq!(
         finding.summary,
         "18 operations invoked, 17 answered: 10.0/s healthy (1.0 s), 0.0/s during partition (1.0 \
@@ -116,17 +116,17 @@ fn clients_that_get_no_answer_for_longer_than_the_limit_are_interrupted() {
     script.read(500, 900, "n1", Kind::Info);
     script.read(1400, 50, "n2", Kind::Ok);
     let finding = script.is_uninterrupted();
-    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Valid, "{}", finding.summary);
     assert!(finding.summary.ends_with("longest outage 950.000 ms"), "{}", finding.summary);
 
     script.read(1500, 2000, "n1", Kind::Info);
     script.read(3500, 50, "n1", Kind::Ok);
     let finding = script.is_uninterrupted();
-    assert_eq!(finding.verdict, Verdict::Invalid, "{}", finding.summary);
+    assert_eq!(finding.verdict(), Verdict::Invalid, "{}", finding.summary);
     let anomaly = &finding.anomalies[0];
     assert_eq!((anomaly.name.as_str(), anomaly.witness.len()), ("outage", 1));
     assert!(anomaly.because.contains("From 1500.000 ms to 3550.000 ms"), "{}", anomaly.because);
-    assert_eq!(Script::default().is_uninterrupted().verdict, Verdict::Unknown);
+    assert_eq!(Script::default().is_uninterrupted().verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -135,11 +135,11 @@ fn a_pause_between_rounds_of_final_reads_is_no_outage() {
     script.read(0, 50, "n1", Kind::Ok);
     script.read(101, 50, "n1", Kind::Fail);
     script.read(5001, 50, "n1", Kind::Ok);
-    assert_eq!(script.is_uninterrupted().verdict, Verdict::Invalid);
+    assert_eq!(script.is_uninterrupted().verdict(), Verdict::Invalid);
     let mut round = Round::default();
     round.keyspace = "k".to_owned();
     script.events.extend([100, 5000].map(|at| round.to_event(at * 1_000_000)));
-    assert_eq!(script.is_uninterrupted().verdict, Verdict::Valid);
+    assert_eq!(script.is_uninterrupted().verdict(), Verdict::Valid);
     assert!(script.served().summary.starts_with("1 operation invoked"));
 }
 
@@ -180,7 +180,7 @@ fn without_answers_service_is_unknown() {
     let mut script = Script::default();
     script.read(0, 100, "n1", Kind::Fail);
     let finding = script.served();
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert_eq!(
         finding.summary,
         "nothing was measured: 1 operation invoked, none answered [reason: nothing-succeeded]"
@@ -206,7 +206,7 @@ fn who_is_answered_after_the_deadline_is_alive() {
     script.read(3100, 100, "n1", Kind::Fail);
     script.read(3300, 100, "n1", Kind::Ok);
     let finding = script.lives();
-    assert_eq!(finding.verdict, Verdict::Valid, "{finding:#?}");
+    assert_eq!(finding.verdict(), Verdict::Valid, "{finding:#?}");
     let told = "2 operations invoked later than 1000.000 ms after the last heal, 1 answered";
     assert_eq!(finding.summary, told);
 }
@@ -219,7 +219,7 @@ fn no_answer_since_the_deadline_is_no_progress_and_the_first_to_ask_shows_it() {
     script.read(3100, 100, "n1", Kind::Fail);
     script.read(3300, 100, "n2", Kind::Info);
     let finding = script.lives();
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert_eq!(first_stuck(&finding), [("no progress after healing", 3100)]);
 }
 
@@ -228,7 +228,7 @@ fn an_answer_to_what_was_asked_before_the_deadline_is_progress_too() {
     let mut script = healed();
     script.read(2900, 300, "n1", Kind::Ok);
     script.read(3100, 100, "n1", Kind::Fail);
-    assert_eq!(script.lives().verdict, Verdict::Valid);
+    assert_eq!(script.lives().verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn a_node_that_refuses_five_times_in_a_row_is_stuck_but_not_one_that_refuses_fou
     let mut script = healed();
     script.read(3000, 100, "n1", Kind::Ok);
     (0..4).for_each(|step| script.read(3200 + 200 * step, 100, "n2", Kind::Fail));
-    assert_eq!(script.lives().verdict, Verdict::Valid);
+    assert_eq!(script.lives().verdict(), Verdict::Valid);
     script.read(4500, 100, "n2", Kind::Fail);
     let finding = script.lives();
     assert_eq!(first_stuck(&finding), [("no progress after healing", 3200)]);
@@ -247,7 +247,7 @@ fn a_node_that_refuses_five_times_in_a_row_is_stuck_but_not_one_that_refuses_fou
 fn what_was_left_open_for_longer_than_the_deadline_was_not_answered() {
     let mut script = healed();
     script.ask(3100, 0, Function::Read, "n1", None);
-    assert_eq!(script.lives().verdict, Verdict::Unknown);
+    assert_eq!(script.lives().verdict(), Verdict::Unknown);
     script.read(2900, 2000, "n1", Kind::Fail);
     assert_eq!(first_stuck(&script.lives()), [("no progress after healing", 3100)]);
 }
@@ -256,7 +256,7 @@ fn what_was_left_open_for_longer_than_the_deadline_was_not_answered() {
 fn a_compare_and_set_that_found_something_else_was_answered() {
     let mut script = healed();
     script.ask(3100, 100, Function::Cas, "n1", Some(Kind::Fail));
-    assert_eq!(script.lives().verdict, Verdict::Valid);
+    assert_eq!(script.lives().verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn nothing_is_owed_while_a_fault_holds_or_where_none_was() {
         told.summary,
         "nothing was checked: fault 2 (kill) never ended [reason: fault-incomplete]"
     );
-    assert_eq!(told.verdict, Verdict::Unknown);
+    assert_eq!(told.verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -287,7 +287,7 @@ fn a_history_without_times_gives_no_rates_and_no_delays() {
     let service = Service::new("k").check(&history);
     let liveness = Liveness::new("k", Duration::from_secs(1)).check(&history);
     for finding in [service, liveness] {
-        assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.summary);
+        assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
         assert!(
             finding
                 .summary

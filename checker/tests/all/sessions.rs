@@ -182,7 +182,8 @@ fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize) {
         let finding = judge(&drawn, &promises, is_real_time);
         let verdict = if truth { Verdict::Valid } else { Verdict::Invalid };
         assert_eq!(
-            finding.verdict, verdict,
+            finding.verdict(),
+            verdict,
             "seed {seed}: {promises:?} {is_real_time} {drawn:#?} {finding:#?}"
         );
         for anomaly in &finding.anomalies {
@@ -269,8 +270,8 @@ fn writes_seen_in_the_wrong_order_lost_monotonic_writes_or_reads() {
     let deeds = [&writes[..], &[deed(1, 0, Read(2)), deed(1, 0, Read(1))]].concat();
     assert_eq!(names(&deeds), [("monotonic reads + monotonic writes".to_owned(), 4)]);
     let reads_alone = [SessionGuarantee::MonotonicReads];
-    assert_eq!(judge(&deeds, &reads_alone, false).verdict, Verdict::Valid);
-    assert_eq!(judge(&deeds, &reads_alone, true).verdict, Verdict::Invalid);
+    assert_eq!(judge(&deeds, &reads_alone, false).verdict(), Verdict::Valid);
+    assert_eq!(judge(&deeds, &reads_alone, true).verdict(), Verdict::Invalid);
 }
 
 #[test]
@@ -279,10 +280,10 @@ fn a_swap_of_what_its_session_writes_later_lost_monotonic_writes() {
     let both = [("monotonic writes".to_owned(), 2), ("writes follow reads".to_owned(), 2)];
     assert_eq!(names(&deeds), both);
     assert_eq!(
-        judge(&deeds, &[SessionGuarantee::MonotonicWrites], false).verdict,
+        judge(&deeds, &[SessionGuarantee::MonotonicWrites], false).verdict(),
         Verdict::Invalid
     );
-    assert_eq!(judge(&deeds, &[SessionGuarantee::MonotonicReads], false).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds, &[SessionGuarantee::MonotonicReads], false).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -302,7 +303,7 @@ fn what_sessions_cannot_tell_keeps_every_promise() {
     // A stale read of another session's value: no session had seen the newer one before.
     let deeds = [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(2, 0, Read(1))];
     assert_eq!(names(&deeds), []);
-    assert_eq!(judge(&deeds, &SessionGuarantee::ALL, true).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds, &SessionGuarantee::ALL, true).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -316,7 +317,7 @@ fn the_second_write_seen_without_the_first_lost_monotonic_writes() {
                 However R2 returned nil, the key's initial value: a contradiction.";
     assert!(because.ends_with(told), "{because}");
     for alone in SessionGuarantee::ALL {
-        assert_eq!(judge(&deeds, &[alone], false).verdict, Verdict::Valid, "{alone}");
+        assert_eq!(judge(&deeds, &[alone], false).verdict(), Verdict::Valid, "{alone}");
     }
 }
 
@@ -356,7 +357,7 @@ fn who_answers_and_then_misses_the_question_lost_it_by_the_own_write() {
     for fewer in
         [[SessionGuarantee::ReadYourWrites, SessionGuarantee::MonotonicWrites], [promises[1]; 2]]
     {
-        assert_eq!(judge(&deeds, &fewer, false).verdict, Verdict::Valid, "{fewer:?}");
+        assert_eq!(judge(&deeds, &fewer, false).verdict(), Verdict::Valid, "{fewer:?}");
     }
 }
 
@@ -390,7 +391,10 @@ fn two_keys_ordered_against_each_other_keep_every_promise() {
         deed(3, 1, Read(3)),
     ];
     assert_eq!(names(&deeds), []);
-    assert_eq!(Causal::new("k").convergent().check(&history_of(&deeds)).verdict, Verdict::Invalid);
+    assert_eq!(
+        Causal::new("k").convergent().check(&history_of(&deeds)).verdict(),
+        Verdict::Invalid
+    );
 }
 
 #[test]
@@ -403,7 +407,7 @@ fn a_write_that_follows_a_read_of_itself_lost_writes_follow_reads() {
         SessionGuarantee::MonotonicReads,
         SessionGuarantee::MonotonicWrites,
     ];
-    assert_eq!(judge(&deeds, &others, false).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds, &others, false).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -416,9 +420,9 @@ fn a_write_comes_after_what_it_follows_by_way_of_another_key() {
         deed(1, 0, Read(1)),
     ];
     let finding = judge(&deeds, &SessionGuarantee::ALL, false);
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     let promises = [SessionGuarantee::ReadYourWrites, SessionGuarantee::MonotonicWrites];
-    assert_eq!(judge(&deeds, &promises, false).verdict, Verdict::Valid);
+    assert_eq!(judge(&deeds, &promises, false).verdict(), Verdict::Valid);
 }
 
 #[test]

@@ -243,9 +243,9 @@ fn no_honest_history_is_found_broken() {
         let (history, ..) = live(Honesty::Honest, seed);
         for judge in judges() {
             let finding = judge.check(&history);
-            assert_ne!(finding.verdict, Verdict::Invalid, "seed {seed}: {finding:#?}");
+            assert_ne!(finding.verdict(), Verdict::Invalid, "seed {seed}: {finding:#?}");
             removals +=
-                usize::from(judge.name() == "resurrection" && finding.verdict == Verdict::Valid);
+                usize::from(judge.name() == "resurrection" && finding.verdict() == Verdict::Valid);
         }
     }
     assert!(removals > scaled(4_000), "only {removals} histories with a removal prove little");
@@ -263,7 +263,7 @@ fn found(honesty: Honesty, check: impl Fn(u64, &Finding)) -> BTreeMap<String, us
     for seed in sample(0..3_000) {
         let (history, ..) = live(honesty, seed);
         for finding in judges().iter().map(|judge| judge.check(&history)) {
-            if finding.verdict == Verdict::Invalid {
+            if finding.verdict() == Verdict::Invalid {
                 check(seed, &finding);
                 *counts.entry(finding.checker).or_default() += 1;
             }
@@ -350,7 +350,7 @@ fn in_turn(deeds: &[(Option<i64>, &[i64])]) -> History {
 
 #[test]
 fn who_replaced_a_sibling_must_be_known() {
-    let judge = |deeds: &[_]| FalseSiblings::new("k").check(&in_turn(deeds)).verdict;
+    let judge = |deeds: &[_]| FalseSiblings::new("k").check(&in_turn(deeds)).verdict();
     let one_had_read = [(Some(1), &[][..]), (Some(2), &[1]), (None, &[1, 2])];
     assert_eq!(judge(&one_had_read), Verdict::Invalid);
     let another_wrote_it_too =

@@ -121,7 +121,7 @@ fn staleness_is_held_against_nobody_unless_a_bound_is_asked_for() {
     let history = shorthand("w1 0-1 w2 2-3 w3 4-5 r1 6-7");
     let quorum = PartialQuorum { replicas: 3, read: 1, write: 1 };
     let finding = Staleness::new("k").expecting(quorum).check(&history);
-    assert_eq!(finding.verdict, Verdict::Valid);
+    assert_eq!(finding.verdict(), Verdict::Valid);
     assert_eq!(
         finding.summary,
         "1 read, within the last versions 1: 0.00 % (expected 33.33 %), 2: 0.00 % (expected \
@@ -131,10 +131,10 @@ fn staleness_is_held_against_nobody_unless_a_bound_is_asked_for() {
     let bounded = |versions, ms| {
         Staleness::new("k").bounded(versions, Duration::from_millis(ms)).check(&history)
     };
-    assert_eq!(bounded(2, 3).verdict, Verdict::Valid);
-    assert_eq!(bounded(2, 2).verdict, Verdict::Invalid);
+    assert_eq!(bounded(2, 3).verdict(), Verdict::Valid);
+    assert_eq!(bounded(2, 2).verdict(), Verdict::Invalid);
     let finding = bounded(1, 3);
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     let anomaly = &finding.anomalies[0];
     assert_eq!((anomaly.name.as_str(), anomaly.witness.len()), ("stale read", 3));
     insta::assert_snapshot!(anomaly.because);
@@ -143,7 +143,7 @@ fn staleness_is_held_against_nobody_unless_a_bound_is_asked_for() {
 #[test]
 fn what_cannot_be_measured_is_unknown() {
     let finding = Staleness::new("k").check(&shorthand("w1 0-1 w1 2-3 r1 4-5"));
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(finding.summary.contains("1 is written a second time"), "{}", finding.summary);
     let found = distribution(&shorthand("w1 0-1 x 2-3 r0 4-5 r7 6-7"));
     assert_eq!(found.reads, 0, "a nil after a delete, and a value nobody wrote");

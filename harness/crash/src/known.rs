@@ -79,21 +79,12 @@ impl Report {
 
     /// Returns the conclusion as a finding, with an anomaly for each cause that is not listed.
     pub fn unlisted(&self) -> Finding {
-        let anomaly = |cause: &Cause| Anomaly {
-            name: cause.heading(),
-            key: None,
-            witness: Vec::new(),
-            because: cause.symptom.clone(),
-            cycle: Vec::new(),
+        let anomaly = |cause: &Cause| {
+            Anomaly::named(cause.heading(), None, Vec::new(), cause.symptom.clone())
         };
-        Finding {
-            checker: "crash-points".to_owned(),
-            keyspace: None,
-            verdict: self.conclusion(),
-            summary: String::new(),
-            anomalies: self.violations().map(anomaly).collect(),
-            levels: Vec::new(),
-        }
+        Finding::new("crash-points", "")
+            .with_anomalies(self.violations().map(anomaly).collect())
+            .with_undecided(self.undecided())
     }
 
     /// Whether states are undecided, or were skipped after a violation.

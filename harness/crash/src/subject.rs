@@ -153,16 +153,10 @@ pub enum SymptomKind {
     /// The program reported corrupted data, which is correct.
     Detected,
     /// A checker could not decide.
-    Undecided,
+    Undecided(Reason),
 }
 
 impl Symptom {
-    /// Withdraws the failure, and names `reason` in the summary.
-    pub fn set_undecided(&mut self, reason: Reason) {
-        self.kind = SymptomKind::Undecided;
-        self.summary = reason.because(&self.summary).to_string();
-    }
-
     /// Returns the words of the summary's first result that are the same for each occurrence.
     pub(crate) fn signature(&self) -> String {
         let is_constant = |word: &&str| {

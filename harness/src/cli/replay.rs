@@ -227,27 +227,12 @@ mod tests {
 
     #[test]
     fn each_anomaly_is_counted_once_a_run_and_those_that_never_came_back_are_named() {
-        let anomaly = |name: &str| Anomaly {
-            name: name.to_owned(),
-            key: None,
-            witness: Vec::new(),
-            because: String::new(),
-            cycle: Vec::new(),
-        };
+        let anomaly = |name: &str| Anomaly::named(name, None, Vec::new(), String::new());
         let outcome = |names: &[&str]| {
-            let verdict = if names.is_empty() { Verdict::Valid } else { Verdict::Invalid };
             let anomalies = names.iter().map(|name| anomaly(name)).collect();
-            let (checker, summary) = ("linearizability".to_owned(), String::new());
-            let finding = Finding {
-                checker,
-                keyspace: None,
-                verdict,
-                summary,
-                anomalies,
-                levels: Vec::new(),
-            };
+            let finding = Finding::new("linearizability", "").with_anomalies(anomalies);
             Outcome {
-                verdict,
+                verdict: finding.verdict(),
                 findings: vec![finding],
                 symptoms: Vec::new(),
                 operations: 0,

@@ -6,6 +6,7 @@ use clap::Args;
 
 use super::check::JudgeArguments;
 use super::input::load_suite_with;
+use super::result::WaiveOption;
 use super::variables::Variables;
 use super::{Failure, default_runs};
 use crate::cluster::network_mode::NetworkMode;
@@ -42,6 +43,8 @@ pub(crate) struct RunOptions {
     pub(super) network_mode: NetworkMode,
     #[command(flatten)]
     pub(super) judge: JudgeArguments,
+    #[command(flatten)]
+    pub(super) waive: WaiveOption,
 }
 
 impl RunOptions {
@@ -49,6 +52,7 @@ impl RunOptions {
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
+        suite.waive.extend_from_slice(&self.waive.waivers);
         if self.record {
             super::recording::check(&suite)?;
         }
@@ -74,6 +78,7 @@ impl Default for RunOptions {
             record: false,
             network_mode: NetworkMode::default(),
             judge: JudgeArguments::default(),
+            waive: WaiveOption::default(),
         }
     }
 }

@@ -14,7 +14,7 @@ pub(crate) fn can_be_rechecked(history: &History) -> bool {
 /// Returns the findings of the crash state in `directory`. Only failing states are saved, but `schism report` used to
 /// overwrite their `saved` findings with valid ones.
 pub(crate) fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
-    if saved.iter().any(|it| it.verdict == Verdict::Invalid) {
+    if saved.iter().any(|it| it.verdict() == Verdict::Invalid) {
         return saved;
     }
     let cause = SavedCause::read(directory);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use checker::migration::{FAULTS, objects, rename_value};
-use checker::{Anomaly, Finding, Verdict};
+use checker::{Anomaly, Finding};
 use results::explore::{Bug, BugSymptom};
 use results::{RunDirectory, Symptom};
 use serde_json::Value;
@@ -46,21 +46,10 @@ fn add_signature(bug: &mut Bug, run: &Path) {
     let target = run.as_ref().and_then(|it| read_plan(&it.plan()).ok()).map(|it| target_of(&it));
     let saved = run.and_then(|it| results::load_findings(&it).ok()).unwrap_or_default();
     let mut anomalies = saved.into_iter().flat_map(|it| it.anomalies);
-    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| Anomaly {
-        name: bug.anomaly.clone(),
-        key: None,
-        witness: Vec::new(),
-        because: bug.because.clone(),
-        cycle: Vec::new(),
+    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| {
+        Anomaly::named(bug.anomaly.clone(), None, Vec::new(), bug.because.clone())
     });
-    let findings = [Finding {
-        checker: bug.checker.clone(),
-        keyspace: None,
-        verdict: Verdict::Invalid,
-        summary: String::new(),
-        anomalies: vec![anomaly],
-        levels: Vec::new(),
-    }];
+    let findings = [Finding::new(&bug.checker, "").with_anomalies(vec![anomaly])];
     let symptoms = Symptom::all(&findings, history.as_ref(), None);
     bug.first_run = BugSymptom::all(&target.unwrap_or_default(), &symptoms, &findings);
     let name = bug.symptoms.remove(&bug.fingerprint).unwrap_or_default();

@@ -49,13 +49,13 @@ impl<'r> Conductor<'r> {
         if plan.suite.cluster.settles() {
             supervisor.cluster.settle_disks().await?;
         }
-        containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        containers.not_checked.iter().try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
         supervisor
             .cluster
             .deployment
             .not_checked
             .iter()
-            .try_for_each(|it| recorder.not_checked(it))?;
+            .try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process();
         supervisor.cluster.supervising(clients.can_connect()).await??;
@@ -87,14 +87,16 @@ impl<'r> Conductor<'r> {
         };
 
         if !plan.suite.expects_recovery() {
-            recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
+            recorder.gap(checker::Gap::scope(
+                "whether the cluster recovers (`expect-recovery: false`)",
+            ))?;
         } else if is_quiescent && !containers.has_load_ended(supervisor) {
             probe_service(supervisor, &timer, &generators).await?;
         }
         await_stable_nodes(supervisor).await?;
         idle_replicas::record(supervisor)?;
         if let Some(reason) = find_late_recovery(&mut supervisor.cluster)? {
-            recorder.lacks_evidence(Reason::DataOutsideDisk, &reason)?;
+            recorder.gap(Reason::DataOutsideDisk.because(&reason))?;
         }
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
             recorder.note(&changes)?;

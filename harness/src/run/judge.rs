@@ -2,11 +2,8 @@
 
 use std::path::Path;
 
-use checker::notes::{
-    Assertions, CrashState, FinalReadsBegin, FinalReadsEnd, Limits, RunNote as _,
-};
-use checker::{AwaitedData, Budget, Checker, Finding, History, Reason, Rounds};
-use itertools::Itertools as _;
+use checker::notes::{Assertions, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _};
+use checker::{Budget, Checker, Finding, History, Reason};
 use workloads::CheckerCommand;
 
 use crate::plan::Plan;
@@ -14,7 +11,7 @@ use crate::plan::checkable_promises;
 use crate::plan::configuration;
 use crate::run::clients::local_reads;
 use crate::run::evidence;
-use crate::run::final_reads::rule::has_own_obligations;
+use crate::run::final_reads::unconfirmed::withdraw_unconfirmed_losses;
 pub use crate::run::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
@@ -52,10 +49,13 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
-        findings.retain(|it| it.verdict != checker::Verdict::Valid);
+        findings.retain(|it| it.verdict() != checker::Verdict::Valid);
     }
     findings.extend(unfinished_reads(history));
     findings.extend(evidence::assess(plan, history));
+    for finding in &mut findings {
+        finding.waive(&plan.suite.waive);
+    }
     findings
 }
 
@@ -67,34 +67,6 @@ fn unfinished_reads(history: &History) -> Option<Finding> {
         Reason::FinalReadsCutShort.because("the run ended before its final reads were complete");
     (last == FinalReadsBegin::NAME && !history.has_note::<CrashState>())
         .then(|| Finding::unknown("activity", &why))
-}
-
-/// Makes missing data unknown if it was not due yet, for checkers that judge only the latest reads.
-fn withdraw_unconfirmed_losses(
-    history: &History,
-    checkers: &[Box<dyn Checker>],
-    findings: &mut [Finding],
-) {
-    let rounds = Rounds::of(history);
-    let latest = rounds.all().iter().rev().unique_by(|it| &it.note.keyspace);
-    let mut pending =
-        latest.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
-    pending.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
-    for (checker, finding) in checkers.iter().zip(findings) {
-        let is_pending =
-            pending.iter().any(|it| finding.keyspace.as_ref().is_none_or(|checked| checked == it))
-                && (rounds.all().is_empty() || !has_own_obligations(&**checker));
-        // The last reads of clients may only have lagged.
-        let is_unread = checker.awaited_data() == Some(AwaitedData::Elements)
-            && history.start_of_final_reads().is_none();
-        if (is_pending || is_unread)
-            && finding.verdict == checker::Verdict::Invalid
-            && checker.is_missing_data(finding)
-        {
-            let why = "data is missing, but the run ended before its last final read";
-            *finding = finding.clone().into_unknown(&Reason::FinalReadsCutShort.because(why));
-        }
-    }
 }
 
 /// Returns the checker commands that `plan` names.
@@ -117,12 +89,14 @@ pub(crate) fn check_with_commands(
 ) -> Vec<Finding> {
     let mut findings = judge_run(plan, history, budget);
     for (index, command) in commands(plan).iter().enumerate() {
-        let not_run = command.check(history);
+        let mut not_run = command.check(history);
+        not_run.waive(&plan.suite.waive);
         if let Some(finding) = findings.iter_mut().find(|it| **it == not_run) {
             *finding = match known {
                 Some(known) => known.get(index).cloned().unwrap_or(not_run),
                 None => command.run(history, file),
             };
+            finding.waive(&plan.suite.waive);
         }
     }
     findings
@@ -162,7 +136,7 @@ mod tests {
             .iter()
             .find(|finding| finding.checker == "faults")
             .expect("this checker judges every such run")
-            .verdict
+            .verdict()
     }
 
     #[test]
@@ -187,7 +161,7 @@ mod tests {
         let verdicts = [lines.rsplit_once('\n').unwrap().0, lines].map(|lines| {
             let findings =
                 judge_run(&plan, &History::parse(lines.as_bytes()).unwrap(), &Budget::default());
-            findings.iter().find(|it| it.checker == "at-least-once").unwrap().verdict
+            findings.iter().find(|it| it.checker == "at-least-once").unwrap().verdict()
         });
         assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
     }
@@ -216,7 +190,7 @@ mod tests {
             let history = History::parse(lines.replace(from, to).as_bytes()).unwrap();
             let findings = judge_run(&plan, &history, &Budget::default());
             assert_eq!(
-                Verdict::worst(findings.iter().map(|it| it.verdict)),
+                Verdict::worst(findings.iter().map(|it| it.verdict())),
                 verdict,
                 "{findings:?}"
             );
@@ -228,7 +202,7 @@ mod tests {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let history = History::parse(&b""[..]).expect("an empty history");
         let findings = judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
-        let of = |name| findings.iter().find(|f| f.checker == name).map(|f| f.verdict);
+        let of = |name| findings.iter().find(|f| f.checker == name).map(|f| f.verdict());
         assert_eq!(of("quiescence"), Some(Verdict::Unknown));
         assert_eq!(of("faults"), Some(Verdict::Unknown));
         assert_eq!(of("reaping"), None, "the suite does not ask for reaping");
@@ -246,7 +220,7 @@ mod tests {
                 .iter()
                 .find(|finding| finding.checker == "reaping")
                 .expect("this checker judges every such run")
-                .verdict
+                .verdict()
         };
         let reaped = |count: u64| {
             format!(

@@ -120,7 +120,7 @@ mod tests {
             assert_eq!(std::fs::read_to_string(file.with_file_name(UNTRUNCATED)).unwrap(), HISTORY);
             let history = read_history(&file).unwrap();
             let findings = judge_run(&plan, &history, &Budget::default());
-            let violated = findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+            let violated = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
             let checkers: Vec<_> = violated.map(|it| &it.checker).collect();
             assert_eq!(checkers, expected, "{until_ms} ms");
             assert_eq!(history.notes_of::<Starved>().next().unwrap().latest_host_ms, Some(700));

@@ -51,7 +51,7 @@ impl Outcome {
 
     /// Returns the anomalies found by the checker `name`.
     pub(crate) fn anomalies_of(&self, name: &str) -> &[Anomaly] {
-        let objects = |it: &&Finding| it.checker == name && it.verdict == Verdict::Invalid;
+        let objects = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;
         self.findings.iter().find(objects).map_or(&[], |finding| &finding.anomalies)
     }
 }

@@ -183,5 +183,5 @@ fn a_key_outside_all_keyspaces_makes_the_run_unknown() {
     let findings =
         harness::run::judge::judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
     let stray = findings.iter().find(|it| it.summary.contains("`cas-register:0` was not checked"));
-    assert_eq!(stray.unwrap().verdict, Verdict::Unknown);
+    assert_eq!(stray.unwrap().verdict(), Verdict::Unknown);
 }

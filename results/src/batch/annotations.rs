@@ -31,6 +31,7 @@ impl Report {
     pub fn scope_annotations(&self) -> Vec<Annotation> {
         let scope = self.scope_lines();
         let kinds = [
+            (Severity::Warning, "Waived", &scope.waived),
             (Severity::Warning, "Not checked", &scope.not_checked),
             (Severity::Notice, "Known failures", &scope.known),
         ];

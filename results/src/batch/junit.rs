@@ -55,7 +55,12 @@ impl Report {
         }));
         let mut passed: Vec<_> = self.runs.iter().filter(|run| run.status.is_success()).collect();
         passed.sort_by_key(|run| {
-            (!run.is_flaky(), run.scope.not_checked.is_empty(), run.status == Status::Valid)
+            (
+                !run.is_flaky(),
+                run.scope.waived.is_empty(),
+                run.scope.not_checked.is_empty(),
+                run.status == Status::Valid,
+            )
         });
         cases.extend(fitting(&passed, VALID_BYTES, |&run| case(run, String::new())));
         cases

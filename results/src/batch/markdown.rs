@@ -29,7 +29,7 @@ impl Report {
         }
         blocks.extend(self.exercised().iter().map(|line| escape(line)));
         let scope = self.scope_lines();
-        for lines in [scope.checked, scope.not_checked, scope.known] {
+        for lines in [scope.checked, scope.waived, scope.not_checked, scope.known] {
             let list =
                 abridged_scope(&lines).iter().map(|it| format!("- {}", escape(it))).join("\n");
             blocks.extend(Some(list).filter(|it| !it.is_empty()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use checker::{FaultWindow, Finding, Verdict};
+use checker::{FaultWindow, Finding, Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +19,7 @@ use crate::run::phrases;
 use crate::run::summary::Summary;
 use crate::run::symptom::Symptom;
 use crate::text::plain::{Style, shorten};
-use crate::text::{quantity, wording};
+use crate::text::{gaps, quantity, wording};
 
 /// Largest number of characters of the findings and witnesses of a run.
 const DETAILS_CHARS: usize = 8_000;
@@ -155,6 +155,26 @@ impl Run {
         self.identify(findings, symptoms);
     }
 
+    /// Takes the status, the reasons and the gaps from `ruling`. Unless there is a violation, which the caller
+    /// describes, it also sets the message and the details.
+    pub fn apply_ruling(&mut self, ruling: &Ruling, syntax: WaiverSyntax) {
+        self.status = ruling.verdict().into();
+        self.reasons = ruling
+            .undecided
+            .iter()
+            .map(|it| it.reason)
+            .sorted()
+            .dedup()
+            .map(|it| it.to_string())
+            .collect();
+        self.scope.not_checked.clone_from(&ruling.not_checked);
+        self.scope.waived.clone_from(&ruling.waived);
+        if self.status == Status::Unknown {
+            self.message = shorten(&ruling.undecided.iter().join("; "), MESSAGE_CHARS);
+            self.details = gaps::remedies(&ruling.undecided, syntax).join("\n");
+        }
+    }
+
     /// Applies the suite's known failures to an [explained](Run::explain) run: only what they do not list fails it.
     pub fn apply_known_failures(&mut self, summary: &Summary, findings: &[Finding]) {
         if let Some(known) = &summary.known
@@ -185,27 +205,29 @@ impl Run {
 
     /// Sets the message and the details from the worst of `findings`.
     fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) {
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
         if verdict == Verdict::Valid {
             self.message.clear();
             self.details.clear();
             return;
         }
-        let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
+        let worst: Vec<_> = findings.iter().filter(|it| it.verdict() == verdict).cloned().collect();
         let mut message = explanation::meaning(verdict, findings, faults)
             + &explanation::extent(findings, faults, contexts);
         if let Some(first) = worst.first().filter(|it| it.anomalies.is_empty()) {
-            message = format!("{message} {}: {}", wording::checker(first), first.summary);
+            message =
+                format!("{message} {}: {}", wording::checker(first), first.summary_with_reasons());
         }
-        let text = in_full(&worst, faults, contexts, AS_JSON, Style::PLAIN);
+        let syntax = if self.case.is_some() { WaiverSyntax::Option } else { WaiverSyntax::Key };
+        let text = in_full(&worst, faults, contexts, AS_JSON, syntax, Style::PLAIN);
         self.message = shorten(&message, MESSAGE_CHARS);
         self.details = shorten(text.trim_end(), DETAILS_CHARS);
     }
 
     /// Sets the fields that say what has failed.
     fn identify(&mut self, findings: &[Finding], symptoms: &[Symptom]) {
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
-        let worst: Vec<_> = findings.iter().filter(|it| it.verdict == verdict).cloned().collect();
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+        let worst: Vec<_> = findings.iter().filter(|it| it.verdict() == verdict).cloned().collect();
         let unlisted = symptoms.iter().filter(|it| !it.known).map(|it| &it.signature);
         self.fingerprint = (verdict != Verdict::Valid).then(|| fingerprint(unlisted, &worst));
         self.anomalies = symptoms.iter().take(ANOMALIES_MAX).cloned().collect();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Finding, Verdict};
+use checker::{Finding, Verdict, Waived};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,9 @@ pub struct Scope {
     pub checked: Vec<String>,
     /// What the verdict does not cover.
     pub not_checked: Vec<String>,
+    /// The gaps that waivers have accepted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waived: Vec<Waived>,
     /// The listed known failures, and how often each occurred.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub known: Option<KnownOutcome>,
@@ -38,8 +41,14 @@ impl Scope {
     }
 
     pub(super) fn of_findings(findings: &[Finding]) -> Scope {
-        let decided = findings.iter().filter(|it| it.verdict != Verdict::Unknown);
-        Scope { checked: decided.map(wording::checker).unique().collect(), ..Scope::default() }
+        let decided =
+            findings.iter().filter(|it| it.verdict() != Verdict::Unknown && !it.is_waived());
+        let waived = findings.iter().flat_map(|it| it.waived.clone()).collect();
+        Scope {
+            checked: decided.map(wording::checker).unique().collect(),
+            waived,
+            ..Scope::default()
+        }
     }
 
     /// Adds the scope of another run. Of gaps that differ only in their counts, the first is kept.
@@ -50,11 +59,22 @@ impl Scope {
                 self.not_checked.push(gap.clone());
             }
         }
+        for waived in &other.waived {
+            if !self.has_waived(waived) {
+                self.waived.push(waived.clone());
+            }
+        }
         match (&mut self.known, &other.known) {
             (Some(known), Some(more)) => known.merge(more),
             (None, more) => self.known.clone_from(more),
             (Some(_), None) => {}
         }
+    }
+
+    fn has_waived(&self, waived: &Waived) -> bool {
+        self.waived
+            .iter()
+            .any(|it| it.gap.reason == waived.gap.reason && it.waiver == waived.waiver)
     }
 
     fn has_gap(&self, gap: &str) -> bool {
@@ -70,7 +90,12 @@ impl Scope {
         let checked = self.checks().map(|checks| format!("Checked: {checks}"));
         let gaps = self.not_checked.iter().map(|gap| format!("Not checked: {gap}"));
         let known = self.known_failures().map(|failure| format!("Known failure: {failure}"));
-        checked.into_iter().chain(gaps).chain(known).collect()
+        checked
+            .into_iter()
+            .chain(crate::gaps::waived(&self.waived))
+            .chain(gaps)
+            .chain(known)
+            .collect()
     }
 
     fn checks(&self) -> Option<String> {
@@ -92,6 +117,7 @@ fn words_without_counts(text: &str) -> impl Iterator<Item = &str> {
 #[derive(Default)]
 pub(super) struct ScopeLines {
     pub(super) checked: Vec<String>,
+    pub(super) waived: Vec<String>,
     pub(super) not_checked: Vec<String>,
     pub(super) known: Vec<String>,
 }
@@ -113,6 +139,10 @@ impl Report {
             let runs = &runs[&subject];
             let name = shorten(&subject, NAME_CHARS);
             lines.checked.extend(scope.checks().map(|it| format!("Checked by {name}: {it}")));
+            for waived in &scope.waived {
+                let share = share(runs, |scope| scope.has_waived(waived));
+                lines.waived.push(format!("Waived by {name}{share}: {waived}"));
+            }
             for gap in &scope.not_checked {
                 let share = share(runs, |scope| scope.has_gap(gap));
                 lines.not_checked.push(format!("Not checked by {name}{share}: {gap}"));

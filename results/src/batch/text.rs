@@ -40,7 +40,8 @@ impl Report {
             blocks.push(table.text() + &more.map(|more| more + "\n").unwrap_or_default());
         }
         let scope = self.scope_lines();
-        for lines in [scope.checked, self.exercised(), scope.not_checked, scope.known] {
+        for lines in [scope.checked, self.exercised(), scope.waived, scope.not_checked, scope.known]
+        {
             blocks.push(abridged_scope(&lines).iter().map(remark).collect());
         }
         let groups = self.groups();

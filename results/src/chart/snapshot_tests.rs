@@ -22,13 +22,8 @@ fn recorded() -> History {
 #[test]
 fn a_witness_is_drawn_in_the_order_it_happened() {
     let history = recorded();
-    let anomaly = Anomaly {
-        name: "stale read".to_owned(),
-        key: None,
-        witness: history.operations()[..5].to_vec(),
-        because: String::new(),
-        cycle: Vec::new(),
-    };
+    let anomaly =
+        Anomaly::named("stale read", None, history.operations()[..5].to_vec(), String::new());
     let faults = history.faults();
     let run = Run { last: windows::last_moment(&history), faults: &faults, phases: &[] };
     insta::assert_snapshot!("interval", by_line(&interval_diagram(&Layout::of(&anomaly), run)));
@@ -41,13 +36,7 @@ fn two_ticks_never_say_the_same() {
     for (operation, (began, ended)) in witness.iter_mut().zip(times) {
         (operation.began, operation.ended) = (began, Some(ended));
     }
-    let anomaly = Anomaly {
-        name: String::new(),
-        key: None,
-        witness,
-        because: String::new(),
-        cycle: Vec::new(),
-    };
+    let anomaly = Anomaly::named(String::new(), None, witness, String::new());
     let run = Run { last: 3_000_000_000, faults: &[], phases: &[] };
     let drawn = interval_diagram(&Layout::of(&anomaly), run).replace('\u{202f}', " ");
     assert_eq!(drawn.matches(">+2.31 s<").count(), 1, "{drawn}");
@@ -57,12 +46,6 @@ fn two_ticks_never_say_the_same() {
 #[test]
 fn an_empty_witness_still_draws() {
     let run = Run { last: 0, faults: &[], phases: &[] };
-    let nothing = Anomaly {
-        name: String::new(),
-        key: None,
-        witness: vec![],
-        because: String::new(),
-        cycle: Vec::new(),
-    };
+    let nothing = Anomaly::named(String::new(), None, vec![], String::new());
     assert!(!interval_diagram(&Layout::of(&nothing), run).contains("NaN"));
 }

@@ -123,16 +123,9 @@ fn in_turn(all: Vec<Found<'_>>) -> Vec<Found<'_>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use checker::Verdict;
 
     fn anomaly(name: &str, key: Option<&str>, because: &str) -> Anomaly {
-        Anomaly {
-            name: name.to_owned(),
-            key: key.map(str::to_owned),
-            witness: vec![],
-            because: because.to_owned(),
-            cycle: Vec::new(),
-        }
+        Anomaly::named(name, key.map(str::to_owned), vec![], because.to_owned())
     }
 
     fn stale(key: &str) -> Anomaly {
@@ -143,7 +136,8 @@ mod tests {
         Finding {
             checker: checker.to_owned(),
             keyspace: None,
-            verdict: Verdict::Invalid,
+            undecided: Vec::new(),
+            waived: Vec::new(),
             summary: String::new(),
             anomalies,
             levels: Vec::new(),

@@ -71,17 +71,14 @@ mod tests {
 
     #[test]
     fn the_first_sentence_names_every_way_in_which_a_run_is_broken() {
-        let anomaly = |name: &str, key: &str| Anomaly {
-            name: name.to_owned(),
-            key: Some(key.to_owned()),
-            witness: vec![],
-            because: String::new(),
-            cycle: Vec::new(),
+        let anomaly = |name: &str, key: &str| {
+            Anomaly::named(name, Some(key.to_owned()), vec![], String::new())
         };
         let finding = |checker: &str, keyspace: Option<&str>, anomalies| Finding {
             checker: checker.to_owned(),
             keyspace: keyspace.map(str::to_owned),
-            verdict: Verdict::Invalid,
+            undecided: Vec::new(),
+            waived: Vec::new(),
             summary: String::new(),
             anomalies,
             levels: Vec::new(),

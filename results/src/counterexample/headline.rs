@@ -12,7 +12,10 @@ use crate::text::{printable, quantity, wording};
 pub(crate) fn headline(anomaly: &Anomaly) -> String {
     let name = anomaly.name.as_str();
     missed_update(anomaly)
-        .or_else(|| anomaly.kind().map(|it| it.meaning().to_owned()))
+        .or_else(|| {
+            (anomaly.kind != checker::AnomalyKind::Custom)
+                .then(|| anomaly.kind.meaning().to_owned())
+        })
         .unwrap_or_else(|| format!("A checker reported the violation “{}”.", printable::name(name)))
 }
 

@@ -191,13 +191,7 @@ mod tests {
     }
 
     fn anomaly(witness: Vec<Operation>) -> Anomaly {
-        Anomaly {
-            name: String::new(),
-            key: None,
-            witness,
-            because: String::new(),
-            cycle: Vec::new(),
-        }
+        Anomaly::named(String::new(), None, witness, String::new())
     }
 
     #[test]

@@ -84,7 +84,7 @@ fn is_crash(symptom: &Symptom) -> bool {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use checker::{Anomaly, Verdict};
+    use checker::Anomaly;
 
     use super::*;
 
@@ -101,17 +101,12 @@ pub(super) mod tests {
                 None if *name == "post-recovery outage" => ("recovery", *name, String::new()),
                 None => ("registers", *name, String::new()),
             };
-            let anomaly = Anomaly {
-                name: name.into(),
-                key: None,
-                witness: Vec::new(),
-                because,
-                cycle: Vec::new(),
-            };
+            let anomaly = Anomaly::named(name, None, Vec::new(), because);
             Finding {
                 checker: checker.into(),
                 keyspace: None,
-                verdict: Verdict::Invalid,
+                undecided: Vec::new(),
+                waived: Vec::new(),
                 summary: String::new(),
                 anomalies: vec![anomaly],
                 levels: Vec::new(),

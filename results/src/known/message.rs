@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use checker::{Anomaly, AnomalyKind, CrashCause};
+use checker::{Anomaly, CrashCause};
 use regex_lite::Regex;
 
 /// An exit status, which is constant and captured; a masked secret; a directory; a word with a digit, or a list of such words.
@@ -35,7 +35,7 @@ const LINE_SEPARATOR: &str = " / ";
 
 /// Whether no operations identify `anomaly`, so that its message must.
 pub(crate) fn is_identified_by_message(anomaly: &Anomaly) -> bool {
-    anomaly.witness.is_empty() || anomaly.kind().is_some_and(AnomalyKind::is_generic)
+    anomaly.witness.is_empty() || anomaly.kind.is_generic()
 }
 
 /// Whether `pattern` occurs in `message`, and not only in what a server logged before its last fatal error.

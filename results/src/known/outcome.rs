@@ -50,7 +50,7 @@ impl KnownOutcome {
         let mut outcome =
             KnownOutcome::new(best, entries.iter().filter(|it| !it.is_cause()), count)?;
         outcome.conclusion =
-            best.max(Verdict::worst(outcome.unlisted(findings).iter().map(|it| it.verdict)));
+            best.max(Verdict::worst(outcome.unlisted(findings).iter().map(|it| it.verdict())));
         Some(outcome)
     }
 
@@ -109,7 +109,8 @@ impl KnownOutcome {
         let mut rest = finding.clone();
         rest.anomalies.retain(|anomaly| !self.lists(finding, anomaly));
         let mut entries = self.occurred().filter(|it| count_matches(it, finding) > 0).collect_vec();
-        if !rest.anomalies.is_empty() || entries.is_empty() && finding.verdict != Verdict::Unknown {
+        if !rest.anomalies.is_empty() || entries.is_empty() && finding.verdict() != Verdict::Unknown
+        {
             return rest;
         }
         if let Some(undecided) = finding.undecided_part() {
@@ -120,8 +121,8 @@ impl KnownOutcome {
         }
         let reasons = entries.iter().map(|it| it.reason.trim()).unique().join("; ");
         Finding {
-            verdict: Verdict::Valid,
             summary: format!("known failure: {reasons}"),
+            undecided: Vec::new(),
             levels: Vec::new(),
             ..rest
         }

@@ -22,7 +22,7 @@ const LIST_MAX: usize = 12;
 /// Returns a heading and the entries for the anomalies of `findings`, if there are any.
 pub fn suggest(findings: &[Finding]) -> Option<String> {
     let mut groups = BTreeMap::<_, BTreeSet<String>>::new();
-    for finding in findings.iter().filter(|it| it.verdict == Verdict::Invalid) {
+    for finding in findings.iter().filter(|it| it.verdict() == Verdict::Invalid) {
         for anomaly in &finding.anomalies {
             let has_message = is_identified_by_message(anomaly);
             let message = has_message.then(|| pattern(&anomaly.because));

@@ -67,7 +67,7 @@ struct Page<'a> {
 impl Page<'_> {
     /// Whether a checker's summary is the only account of a violation, and so must not be folded.
     fn has_unexplained_violation(&self) -> bool {
-        self.findings.iter().any(|it| it.verdict == Verdict::Invalid && it.anomalies.is_empty())
+        self.findings.iter().any(|it| it.verdict() == Verdict::Invalid && it.anomalies.is_empty())
     }
 
     /// Whether the page needs the style sheet for transactions.

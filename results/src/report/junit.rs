@@ -17,9 +17,11 @@ use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, Te
 use crate::counterexample::levels::LevelTable;
 use crate::run::command::CommandResult;
 use crate::run::summary::Summary;
+use crate::text::gaps;
 use crate::text::plain::Style;
 use crate::text::printable::is_unprintable;
 use crate::text::wording;
+use checker::WaiverSyntax;
 
 /// An error of the encoder. The message continues "failed to …".
 #[derive(Debug, thiserror::Error)]
@@ -95,11 +97,15 @@ fn test_case(suite: &str, finding: &Finding) -> TestCase {
 /// Returns the summary of a finding, and its table of isolation levels if it has one.
 fn output(finding: &Finding) -> String {
     let tables = LevelTable::all(std::slice::from_ref(finding));
-    tables.iter().fold(finding.summary.clone(), |text, it| text + "\n\n" + &it.text(Style::PLAIN))
+    let text = std::iter::once(finding.summary_with_reasons())
+        .chain(gaps::waived(&finding.waived))
+        .collect::<Vec<_>>()
+        .join("\n");
+    tables.iter().fold(text, |text, it| text + "\n\n" + &it.text(Style::PLAIN))
 }
 
 fn status(finding: &Finding) -> TestCaseStatus {
-    let kind = match finding.verdict {
+    let kind = match finding.verdict() {
         Verdict::Valid => return TestCaseStatus::success(),
         Verdict::Unknown => NonSuccessKind::Error,
         Verdict::Invalid => NonSuccessKind::Failure,
@@ -107,21 +113,25 @@ fn status(finding: &Finding) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(kind);
     let first = finding.anomalies.first();
     let named = || first.map_or("violation", |anomaly| anomaly.name.as_str());
-    status.set_type(if finding.verdict == Verdict::Unknown { "unknown" } else { named() });
-    status.set_message(first.map_or_else(|| finding.summary.clone(), wording::anomaly));
+    status.set_type(if finding.verdict() == Verdict::Unknown { "unknown" } else { named() });
+    status.set_message(first.map_or_else(|| finding.summary_with_reasons(), wording::anomaly));
     status.set_description(description(finding));
     status
 }
 
 /// Returns a paragraph for each anomaly, or else the summary and any remedies.
 fn description(finding: &Finding) -> String {
-    if finding.verdict == Verdict::Unknown && finding.anomalies.is_empty() {
-        return format!("{}\n{}", finding.summary, wording::remedies(finding));
+    if finding.verdict() == Verdict::Unknown && finding.anomalies.is_empty() {
+        return format!(
+            "{}\n{}",
+            finding.summary_with_reasons(),
+            gaps::remedies(&finding.undecided, WaiverSyntax::Key).join("\n")
+        );
     }
     let paragraphs: Vec<_> = finding
         .anomalies
         .iter()
         .map(|anomaly| format!("{}\n{}", wording::anomaly(anomaly), anomaly.because))
         .collect();
-    if paragraphs.is_empty() { finding.summary.clone() } else { paragraphs.join("\n\n") }
+    if paragraphs.is_empty() { finding.summary_with_reasons() } else { paragraphs.join("\n\n") }
 }

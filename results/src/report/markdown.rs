@@ -70,7 +70,7 @@ fn findings_table(findings: &[&Finding]) -> String {
     let mut text = "| verdict | checker | what was checked |\n|---|---|---|\n".to_owned();
     for finding in findings {
         let checker = escape(&wording::checker(finding));
-        let word = wording::verdict(finding.verdict);
+        let word = wording::verdict(finding.verdict());
         writeln!(text, "| **{word}** | {checker} | {} |", escape(&wording::summary(finding)))
             .expect(IN_MEMORY);
     }

@@ -57,7 +57,7 @@ mod tests {
             waited: 0,
         };
         let (name, key, because) = (String::new(), None, String::new());
-        let anomaly = Anomaly { name, key, witness: vec![read], because, cycle: Vec::new() };
+        let anomaly = Anomaly::named(name, key, vec![read], because);
         let picture = witness_svg(&anomaly, &[]).expect("the anomaly has a witness");
         assert!(picture.starts_with("<svg xmlns="), "{picture}");
         assert!(picture.contains("<style>") && picture.trim_end().ends_with("</svg>"));

@@ -1,6 +1,6 @@
 //! The opening of a report: the verdict, what was checked, and what was not.
 
-use checker::{Finding, Function, Reason, Undecided, Verdict};
+use checker::{Finding, Function, Reason, Verdict, WaiverSyntax};
 
 use super::verdict_text::{MEASUREMENTS, warns_of_load};
 use crate::run::command::CommandResult;
@@ -8,7 +8,7 @@ use crate::run::phrases;
 use crate::run::summary::{Counts, Summary};
 use crate::snapshot::normalized::is_passed_self_check;
 use crate::text::quantity::{count, counted};
-use crate::text::{printable, wording};
+use crate::text::{gaps, printable, wording};
 
 /// Checkers that accept a stale read.
 #[rustfmt::skip]
@@ -54,7 +54,7 @@ impl<'a> Scope<'a> {
         };
         scope.not_attempted.push(other_faults(summary));
         for verdict in [Verdict::Invalid, Verdict::Unknown, Verdict::Valid] {
-            for finding in findings.iter().filter(|it| it.verdict == verdict) {
+            for finding in findings.iter().filter(|it| it.verdict() == verdict) {
                 scope.add(finding);
             }
         }
@@ -64,7 +64,7 @@ impl<'a> Scope<'a> {
                 scope.verdict = "Not checked";
                 scope.properties.clear();
                 scope.gaps.clone_from(&summary.not_checked);
-                let detail = Undecided::from_summary(&idle.summary).detail;
+                let detail = &idle.summary;
                 // The remark on a failed command would repeat the first sentence.
                 let has_remark = idle.reasons().len() > 1 && !scope.has_failed_command;
                 scope.meaning = if has_remark {
@@ -72,7 +72,7 @@ impl<'a> Scope<'a> {
                 } else {
                     "No workload ran, so no property was checked.".to_owned()
                 };
-                scope.gaps.extend(summary.command.is_none().then(|| wording::remedies(idle)));
+                scope.gaps.extend(summary.command.is_none().then(|| remedies(idle)));
             }
         }
         if let Some(command) = summary.leading_command() {
@@ -87,21 +87,26 @@ impl<'a> Scope<'a> {
 
     fn add(&mut self, finding: &'a Finding) {
         let is_measurement =
-            finding.verdict == Verdict::Valid && MEASUREMENTS.contains(&&*finding.checker);
+            finding.verdict() == Verdict::Valid && MEASUREMENTS.contains(&&*finding.checker);
         if is_measurement || is_passed_self_check(finding) {
             self.supporting.push(finding);
         } else {
             self.properties.push(finding);
         }
-        if finding.verdict == Verdict::Unknown {
+        self.gaps.extend(gaps::waived(&finding.waived));
+        if finding.verdict() == Verdict::Unknown {
             self.gaps.push(format!(
                 "{} could not be decided: {}. {}",
                 wording::checker(finding),
                 wording::summary(finding),
-                wording::remedies(finding)
+                remedies(finding)
             ));
         }
     }
+}
+
+fn remedies(finding: &Finding) -> String {
+    gaps::remedies(&finding.undecided, WaiverSyntax::Key).join(" ")
 }
 
 fn unchecked_reads(summary: &Summary, findings: &[Finding]) -> Vec<String> {

@@ -15,11 +15,11 @@
 //!   R1  5        n2    read → 41      5705.400   5706.120     ├┤
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
-use checker::{FaultWindow, Finding, Reason, Verdict};
+use checker::{FaultWindow, Finding, Ruling, Verdict, WaiverSyntax};
 
 use crate::counterexample::anomalies::{ON_A_TERMINAL, Selection};
 use crate::counterexample::context::KeyContext;
@@ -34,7 +34,7 @@ use crate::run::summary::Summary;
 use crate::snapshot::normalized::is_passed_self_check;
 use crate::text::columns::{pad, width};
 use crate::text::plain::{Style, replace_control_characters};
-use crate::text::{quantity, wording};
+use crate::text::{gaps, quantity, wording};
 
 /// Where further anomalies are, without a run directory.
 pub(crate) const AS_JSON: &str = "the findings as JSON";
@@ -49,7 +49,14 @@ pub fn verdict_text(
     report_path: &Path,
     style: Style,
 ) -> String {
-    let body = in_full(findings, &summary.faults, &summary.contexts, "findings.json", style);
+    let body = in_full(
+        findings,
+        &summary.faults,
+        &summary.contexts,
+        "findings.json",
+        WaiverSyntax::Key,
+        style,
+    );
     run_text(summary, findings, &body, report_path, style)
 }
 
@@ -63,10 +70,13 @@ pub fn brief_verdict_text(
 ) -> String {
     let mut by_keyspace = BTreeMap::<_, Vec<&str>>::new();
     let mut detailed = Vec::new();
-    for finding in
-        findings.iter().filter(|it| warns_of_load(summary, it) || !is_passed_self_check(it))
-    {
-        if finding.verdict == Verdict::Valid && !MEASUREMENTS.contains(&&*finding.checker) {
+    for finding in findings.iter().filter(|it| {
+        warns_of_load(summary, it) || !it.waived.is_empty() || !is_passed_self_check(it)
+    }) {
+        if finding.verdict() == Verdict::Valid
+            && !finding.is_waived()
+            && !MEASUREMENTS.contains(&&*finding.checker)
+        {
             let name = if finding.checker == "crashes" {
                 "no unplanned crashes"
             } else {
@@ -84,7 +94,14 @@ pub fn brief_verdict_text(
         let line = style.wrap("  Valid    ", &paragraph(&line));
         body += &line.replacen("Valid", &style.verdict(Verdict::Valid, "Valid"), 1);
     }
-    body += &in_full(&detailed, &summary.faults, &summary.contexts, "findings.json", style);
+    body += &in_full(
+        &detailed,
+        &summary.faults,
+        &summary.contexts,
+        "findings.json",
+        WaiverSyntax::Key,
+        style,
+    );
     run_text(summary, findings, &body, report_path, style)
 }
 
@@ -128,7 +145,7 @@ fn run_text(
         text.extend(entries.map(|entry| style.wrap("  - ", &replace_control_characters(entry))));
     }
     if summary.verdict == Verdict::Invalid {
-        text.push_str(&remedies_if_unknown(&summary.unlisted(findings), style));
+        text.push_str(&remedies_if_unknown(&summary.unlisted(findings), WaiverSyntax::Key, style));
     }
     text.push_str(&known_failures(summary, findings, style));
     let (report, repeat) = (
@@ -183,13 +200,13 @@ fn limits(summary: &Summary, style: Style) -> String {
 
 /// Renders the findings on a history for a terminal. `faults` are those that the history names.
 pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style) -> String {
-    let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict));
+    let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict()));
     headline(
         wording::verdict(verdict),
         verdict,
         &explanation::meaning(verdict, findings, faults),
         style,
-    ) + &in_full(findings, faults, &[], AS_JSON, style)
+    ) + &in_full(findings, faults, &[], AS_JSON, WaiverSyntax::Option, style)
 }
 
 fn headline(word: &str, colour: Verdict, meaning: &str, style: Style) -> String {
@@ -206,6 +223,7 @@ pub(crate) fn in_full(
     faults: &[FaultWindow],
     contexts: &[KeyContext],
     place: &str,
+    syntax: WaiverSyntax,
     style: Style,
 ) -> String {
     let mut text = one_line_each(findings, style);
@@ -225,36 +243,22 @@ pub(crate) fn in_full(
             &style.wrap("", &replace_control_characters(&wording::more_anomalies(&more, place))),
         );
     }
-    text + &remedies_if_unknown(findings, style)
+    let waived = gaps::waived(&Ruling::of_findings(findings).waived);
+    if !waived.is_empty() {
+        text.push('\n');
+        text.extend(waived.iter().map(|it| style.wrap("", &paragraph(it))));
+    }
+    text + &remedies_if_unknown(findings, syntax, style)
 }
 
 /// Renders the remedies of `findings`, unless a violation matters more.
-fn remedies_if_unknown(findings: &[Finding], style: Style) -> String {
-    if findings.iter().any(|it| it.verdict == Verdict::Invalid) {
-        return String::new();
-    }
-    remedies_text(findings.iter().flat_map(Finding::reasons), style)
+fn remedies_if_unknown(findings: &[Finding], syntax: WaiverSyntax, style: Style) -> String {
+    let undecided: Vec<_> = findings.iter().flat_map(|it| it.undecided.clone()).collect();
+    let is_violated = findings.iter().any(|it| it.verdict() == Verdict::Invalid);
+    if is_violated { String::new() } else { gaps::remedies_text(&undecided, syntax, style) }
 }
 
-/// Renders each of `reasons` once with its remedy, after an empty line. Without reasons, the text is empty.
-pub fn remedies_text(reasons: impl IntoIterator<Item = Reason>, style: Style) -> String {
-    let mut reasons = BTreeSet::from_iter(reasons);
-    if reasons.contains(&Reason::RepairFailed) {
-        // These only follow from it.
-        reasons.retain(|it| {
-            !matches!(it, Reason::Interrupted | Reason::NoFinalRead | Reason::FinalReadsCutShort)
-        });
-    }
-    let lines = reasons.into_iter();
-    let lines: String = lines.map(|it| style.wrap(&format!("  {it}: "), it.remedy())).collect();
-    if lines.is_empty() {
-        lines
-    } else {
-        format!("\nRemedies (docs/reference/unknown.md)\n{lines}")
-    }
-}
-
-/// Returns a text of a checker, printable and of limited length.
+/// Renders what ran, and its totals.
 fn numbers(summary: &Summary, style: Style) -> String {
     let run = &summary.run;
     let nodes = quantity::counted(run.nodes.len() as u64, "node");
@@ -284,12 +288,12 @@ fn one_line_each(findings: &[Finding], style: Style) -> String {
     let widest = names.iter().map(|name| width(name)).max().unwrap_or(0);
     let mut text = String::new();
     for (finding, name) in findings.iter().zip(&names) {
-        let verdict = format!("{:7}", wording::verdict(finding.verdict));
+        let verdict = format!("{:7}", wording::result(finding));
         let line = style.wrap(
             &format!("  {verdict}  {}  ", pad(name, widest)),
             &paragraph(&wording::summary(finding)),
         );
-        text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict, &verdict), 1));
+        text.push_str(&line.replacen(&verdict, &style.verdict(finding.verdict(), &verdict), 1));
     }
     text
 }

@@ -53,7 +53,7 @@ impl Symptom {
         let mut symptoms = Vec::<Symptom>::new();
         let mut places = std::collections::BTreeMap::new();
         for (first, finding) in findings.iter().enumerate() {
-            if finding.verdict != Verdict::Invalid {
+            if finding.verdict() != Verdict::Invalid {
                 continue;
             }
             for (second, occurrence) in finding.occurrences(history).into_iter().enumerate() {

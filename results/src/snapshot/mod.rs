@@ -132,17 +132,17 @@ impl fmt::Display for Snapshot {
 }
 
 fn worst<'f>(findings: impl IntoIterator<Item = &'f Finding>) -> Verdict {
-    Verdict::worst(findings.into_iter().map(|it| it.verdict))
+    Verdict::worst(findings.into_iter().map(|it| it.verdict()))
 }
 
 /// Anomalies are listed by keyspace, because timing decides which of its checkers notices one.
 fn failure_kinds(findings: &[Finding]) -> BTreeSet<String> {
     let mut kinds = BTreeSet::new();
-    for finding in findings.iter().filter(|it| it.verdict != Verdict::Valid) {
+    for finding in findings.iter().filter(|it| it.verdict() != Verdict::Valid) {
         kinds
             .extend(finding.undecided_part().map(|it| format!("unknown: {}", qualified_name(&it))));
         if finding.anomalies.is_empty() {
-            kinds.insert(format!("{}: {}", finding.verdict, qualified_name(finding)));
+            kinds.insert(format!("{}: {}", finding.verdict(), qualified_name(finding)));
         }
         let place = finding.keyspace.as_ref().map(|it| format!(" in {it}")).unwrap_or_default();
         for anomaly in &finding.anomalies {

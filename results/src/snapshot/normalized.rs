@@ -15,7 +15,7 @@ const SELF_CHECKS: [&str; 7] =
 
 /// Whether the harness checked itself and passed. Brief outputs leave such findings out.
 pub(crate) fn is_passed_self_check(finding: &Finding) -> bool {
-    finding.verdict == Verdict::Valid && SELF_CHECKS.contains(&finding.checker.as_str())
+    finding.verdict() == Verdict::Valid && SELF_CHECKS.contains(&finding.checker.as_str())
 }
 
 /// Returns `keyspace/checker`, or `checker` for all keys.
@@ -37,16 +37,16 @@ pub struct NormalizedFindings {
 impl NormalizedFindings {
     /// Returns version 1 of the form. Version 2 is a [`Snapshot`](crate::Snapshot).
     pub fn v1(findings: &[Finding]) -> NormalizedFindings {
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
         // Self-checks depend on the machine's load, so they appear only where they decide the verdict.
         let is_included = |it: &&Finding| {
             !is_passed_self_check(it)
-                && (it.verdict == verdict || !SELF_CHECKS.contains(&&*it.checker))
+                && (it.verdict() == verdict || !SELF_CHECKS.contains(&&*it.checker))
         };
         let mut checkers = BTreeMap::new();
         for finding in findings.iter().filter(is_included) {
             let worst = checkers.entry(qualified_name(finding)).or_insert(Verdict::Valid);
-            *worst = finding.verdict.max(*worst);
+            *worst = finding.verdict().max(*worst);
         }
         let anomalies = findings
             .iter()

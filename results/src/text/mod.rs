@@ -1,6 +1,7 @@
 //! Text formatting that all reports share: numbers, tables, colours and escaping.
 
 pub(crate) mod columns;
+pub mod gaps;
 pub(crate) mod markdown;
 pub(crate) mod plain;
 pub mod printable;

@@ -5,7 +5,6 @@
 //! ```
 
 use checker::{Anomaly, FaultWindow, Finding, Function, Operation, Outcome, Value, Verdict};
-use itertools::Itertools as _;
 
 use crate::text::{printable, quantity, transaction};
 
@@ -155,12 +154,12 @@ pub(crate) fn checkers(findings: &[&Finding]) -> String {
 
 /// Returns the summary of a finding, with no-break spaces in its numbers.
 pub(crate) fn summary(finding: &Finding) -> String {
-    quantity::with_unbreakable_numbers(&finding.summary)
+    quantity::with_unbreakable_numbers(&finding.summary_with_reasons())
 }
 
-/// Returns the reasons of an unknown finding with their remedies: `Remedy for interrupted: Run again.`
-pub(crate) fn remedies(finding: &Finding) -> String {
-    finding.reasons().iter().map(|it| format!("Remedy for {it}: {}", it.remedy())).join(" ")
+/// Returns the word for the result of a finding.
+pub(crate) fn result(finding: &Finding) -> &'static str {
+    if finding.is_waived() { "Waived" } else { verdict(finding.verdict()) }
 }
 
 /// Counts faults: `12 faults, 11 with evidence`.

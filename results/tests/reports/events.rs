@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use checker::{Anomaly, Finding, History, Verdict};
+use checker::{Anomaly, Finding, History};
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
 use serde_json::{Value, json};
@@ -49,17 +49,17 @@ impl Recorded {
     }
 
     fn report(&self, anomalies: usize) -> String {
-        let anomaly = |number| Anomaly {
-            name: format!("anomaly {number}"),
-            key: None,
-            witness: self.history.operations()[..3].to_vec(),
-            because: String::new(),
-            cycle: Vec::new(),
+        let anomaly = |number| {
+            Anomaly::named(
+                format!("anomaly {number}"),
+                None,
+                self.history.operations()[..3].to_vec(),
+                String::new(),
+            )
         };
-        let (checker, keyspace, summary, levels) = Default::default();
+
         let anomalies = (0..anomalies).map(anomaly).collect();
-        let finding =
-            Finding { checker, keyspace, verdict: Verdict::Invalid, summary, anomalies, levels };
+        let finding = Finding::new("", "").with_anomalies(anomalies);
         results::render_all(&self.run, &sample::info("test", 1), &self.history, &[finding])
             .unwrap();
         fs::read_to_string(self.run.report_html()).unwrap()

@@ -29,7 +29,7 @@ fn check(
     let entries = [entry(keys)];
     let mut findings = vec![checker.check(history)];
     find_hidden_anomalies(&entries, &[Box::new(checker)], history, budget, &mut findings);
-    assert_eq!(findings[0].verdict, Invalid);
+    assert_eq!(findings[0].verdict(), Invalid);
     (KnownOutcome::of_run(&entries, &findings, false).unwrap(), findings)
 }
 
@@ -87,7 +87,7 @@ fn whatever_is_undecided_beside_a_known_failure_stays_unknown() {
     assert_eq!(KnownOutcome::of_run(&entries, &findings, true).unwrap().conclusion, Unknown);
     findings.push(Commands.check(&History::default()));
     assert_eq!(KnownOutcome::of_run(&entries, &findings, false).unwrap().conclusion, Unknown);
-    findings[1].verdict = Invalid;
+    findings[1].anomalies.push(checker::Anomaly::named("failed", None, Vec::new(), String::new()));
     assert_eq!(KnownOutcome::of_run(&entries, &findings, false).unwrap().conclusion, Invalid);
 }
 

@@ -10,25 +10,17 @@ use crate::script::history;
 use crate::whole_runs::rendered;
 
 pub(crate) fn finding(checker: &str, verdict: Verdict, anomalies: Vec<Anomaly>) -> Finding {
-    Finding {
-        checker: checker.to_owned(),
-        keyspace: Some("k".to_owned()),
-        verdict,
-        summary: String::new(),
-        anomalies,
-        levels: Vec::new(),
-    }
+    sample::finding(checker, Some("k"), verdict, "", anomalies)
 }
 
 /// Returns an anomaly whose counterexample is the whole history.
 pub(crate) fn anomaly(name: &str, history: &History) -> Anomaly {
-    Anomaly {
-        name: name.to_owned(),
-        key: Some("k:1".to_owned()),
-        witness: history.operations().to_vec(),
-        because: "The formal argument.".to_owned(),
-        cycle: Vec::new(),
-    }
+    Anomaly::named(
+        name,
+        Some("k:1".to_owned()),
+        history.operations().to_vec(),
+        "The formal argument.".to_owned(),
+    )
 }
 
 #[track_caller]

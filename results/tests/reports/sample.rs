@@ -60,8 +60,7 @@ pub(crate) fn invalid(seed: u64, seconds: u64, rate: u64) -> Run {
     run.info = info("stale-reads", seed);
     let witness = stale_read_witness(&run.history);
     let (key, because) = (witness[0].key.clone(), because());
-    let anomaly =
-        Anomaly { name: "stale read".to_owned(), key, witness, because, cycle: Vec::new() };
+    let anomaly = Anomaly::named("stale read", key, witness, because);
     run.findings[0] = finding(
         "linearizability",
         Some("register"),
@@ -75,9 +74,9 @@ pub(crate) fn invalid(seed: u64, seconds: u64, rate: u64) -> Run {
 /// Generates a run like [`valid`], with a key that could not be judged within its budget.
 pub(crate) fn unknown(seed: u64, seconds: u64, rate: u64) -> Run {
     let mut run = valid(seed, seconds, rate);
-    run.findings[0].verdict = Verdict::Unknown;
     let summary = "12 keys, 11 have a legal order; register:4 exceeded its budget";
-    summary.clone_into(&mut run.findings[0].summary);
+    run.findings[0] =
+        run.findings[0].clone().into_unknown(&checker::Reason::Unnamed.because(summary));
     run
 }
 
@@ -104,14 +103,12 @@ pub(crate) fn finding(
     summary: &str,
     anomalies: Vec<Anomaly>,
 ) -> Finding {
-    Finding {
-        checker: checker.to_owned(),
-        keyspace: keyspace.map(str::to_owned),
-        verdict,
-        summary: summary.to_owned(),
-        anomalies,
-        levels: Vec::new(),
-    }
+    let undecided =
+        (verdict == Verdict::Unknown).then(|| checker::Reason::Unnamed.because(summary));
+    let finding =
+        Finding::new(checker, summary).with_anomalies(anomalies).with_undecided(undecided);
+    assert_eq!(finding.verdict(), verdict);
+    Finding { keyspace: keyspace.map(str::to_owned), ..finding }
 }
 
 pub(crate) fn because() -> String {

@@ -1,8 +1,7 @@
 //! Tests that failures are identified by their facts, and never by their wording.
 
 use checker::{
-    AnomalyKind, Assertions, Checker as _, Crashes, Finding, History, Recovery, Terms, Undecided,
-    Verdict,
+    AnomalyKind, Assertions, Checker as _, Crashes, Finding, History, Recovery, Terms, Verdict,
 };
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
@@ -77,7 +76,7 @@ fn reworded(finding: &Finding, words: &str) -> Finding {
         words.clone_into(&mut anomaly.because);
         anomaly.cycle.iter_mut().for_each(|it| words.clone_into(&mut it.because));
     }
-    reworded.at_best_unknown(finding.reasons())
+    reworded
 }
 
 /// Returns all that programs act on, without known failures and with an entry for the first anomaly.
@@ -112,7 +111,7 @@ fn decisions(history: &History, findings: &[Finding]) -> Value {
 fn rewording_every_sentence_changes_no_status_signature_or_known_failure() {
     let runs = runs();
     let anomalies = runs.iter().flat_map(|it| &it.1).flat_map(|it| &it.anomalies);
-    let kinds: Vec<AnomalyKind> = anomalies.map(|it| it.kind().expect(&it.name)).unique().collect();
+    let kinds: Vec<AnomalyKind> = anomalies.map(|it| it.kind).unique().collect();
     assert!(kinds.len() >= 15, "{kinds:?}");
     for (history, findings) in &runs {
         let expected = decisions(history, findings);
@@ -144,7 +143,7 @@ fn nodes_counts_and_other_output_do_not_change_a_signature_but_the_cause_does() 
 #[test]
 fn a_run_has_its_anomalies_and_reasons_as_fields() {
     let (history, mut findings) = with_notes(&[crash("n2", "a", "b"), crash("n3", "a", "c")]);
-    findings.push(Finding::unknown("mine", &Undecided::from_summary("who knows")));
+    findings.push(Finding::unknown("mine", &checker::Reason::Unnamed.because("who knows")));
     let summary = Summary::new(&sample::info("suite", 1), &history, &findings);
     assert_eq!(summary.verdict, Verdict::Invalid);
     let mut run = Run::new("suite", 1, Status::Invalid, "");

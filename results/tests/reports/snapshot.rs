@@ -51,7 +51,7 @@ fn check_scripts(names: &[u32], edit: impl Fn(Event) -> Event) -> Vec<Finding> {
             History::from_events(history(&script).events().iter().cloned().map(&edit)).unwrap();
         let finding =
             property.parse::<Property>().unwrap().checker(&Terms::default()).check(&history);
-        assert_eq!(finding.verdict, Verdict::Invalid, "{script}: {finding:?}");
+        assert_eq!(finding.verdict(), Verdict::Invalid, "{script}: {finding:?}");
         finding
     };
     SCRIPTS.iter().map(check).collect()

@@ -49,13 +49,12 @@ fn healthy() -> Case {
 fn stale_read() -> Case {
     let history = recorded("stale-read.invalid.jsonl");
     let of_key = |operation: &&Operation| operation.key.as_deref() == Some("register:7");
-    let anomaly = Anomaly {
-        name: "stale read".to_owned(),
-        key: Some("register:7".to_owned()),
-        witness: history.operations().iter().filter(of_key).cloned().collect(),
-        because: sample::because(),
-        cycle: Vec::new(),
-    };
+    let anomaly = Anomaly::named(
+        "stale read",
+        Some("register:7".to_owned()),
+        history.operations().iter().filter(of_key).cloned().collect(),
+        sample::because(),
+    );
     let findings = vec![
         finding(
             "linearizability",
@@ -92,16 +91,15 @@ fn toothless() -> Case {
 
 /// Returns an anomaly as the checker `crashes` reports it. It has no witness.
 fn crash(node: &str) -> Anomaly {
-    Anomaly {
-        name: "node crash".to_owned(),
-        key: None,
-        witness: vec![],
-        because: format!(
+    Anomaly::named(
+        "node crash",
+        None,
+        vec![],
+        format!(
             "Node {node} was running, and nobody had asked it to end; 0.500 s into the run it exited \
              with code 101. Its last words were: the log is gone"
         ),
-        cycle: Vec::new(),
-    }
+    )
 }
 
 /// Returns a run with three kinds of anomalies: ten stale reads that two checkers found, a lost write, and two crashed
@@ -111,6 +109,7 @@ fn broken_in_three_ways() -> Case {
     let of_key = |number: u64| Anomaly { key: Some(format!("register:{number}")), ..stale.clone() };
     let stale_reads: Vec<_> = (1..=10).map(of_key).collect();
     let lost = Anomaly {
+        kind: checker::AnomalyKind::LostAcknowledgedWrite,
         name: "lost acknowledged write".to_owned(),
         because: "W1 = process 2 writes 41 at n1 was acknowledged, and no replica has it."
             .to_owned(),

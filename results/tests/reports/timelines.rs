@@ -19,13 +19,12 @@ fn body(page: &str) -> &str {
 }
 
 fn stale_read(witness: &[&Operation]) -> [Finding; 1] {
-    let anomaly = Anomaly {
-        name: "stale read".to_owned(),
-        key: witness[0].key.clone(),
-        witness: witness.iter().copied().cloned().collect(),
-        because: sample::because(),
-        cycle: Vec::new(),
-    };
+    let anomaly = Anomaly::named(
+        "stale read",
+        witness[0].key.clone(),
+        witness.iter().copied().cloned().collect(),
+        sample::because(),
+    );
     [finding("linearizability", Some("register"), Verdict::Invalid, "", vec![anomaly])]
 }
 

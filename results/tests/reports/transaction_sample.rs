@@ -52,7 +52,7 @@ fn anomaly(name: &str, witness: Vec<Operation>, edges: &[Edge<'_>], end: &str) -
         _ => format!("Let {names}. Then {argument}: a contradiction. {end}"),
     };
     let cycle = edges.iter().map(dependency).collect();
-    Anomaly { name: name.to_owned(), key: None, witness, because, cycle }
+    Anomaly { cycle, ..Anomaly::named(name, None, witness, because) }
 }
 
 /// Returns a finding whose anomaly rules out `weakest` and every level that implies it.

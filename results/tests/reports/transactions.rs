@@ -104,7 +104,7 @@ fn colours_move_no_column() {
 
 #[test]
 fn a_history_that_allows_every_level_takes_one_line() {
-    let mut finding = Finding { verdict: Verdict::Valid, anomalies: vec![], ..long_fork() };
+    let mut finding = Finding { anomalies: vec![], ..long_fork() };
     for level in &mut finding.levels {
         (level.verdict, level.anomaly) = (Verdict::Valid, None);
     }

@@ -119,8 +119,8 @@ impl World {
         }
         let (history, mut violations) = self.history();
         let finding = Linearizability::register("register").check(&history);
-        if finding.verdict != Verdict::Valid {
-            violations.push(format!("register: {}: {}", finding.verdict, finding.summary));
+        if finding.verdict() != Verdict::Valid {
+            violations.push(format!("register: {}: {}", finding.verdict(), finding.summary));
             violations.extend(finding.anomalies.into_iter().map(|anomaly| {
                 format!(
                     "{}: {}: {}",

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use checker::{
     Anomaly, AnomalyKind, Checker, FaultWindow, Finding, History, Operation, Reason, Undecided,
-    Verdict,
 };
 
 use super::statuses::{self, RATE_LIMITED, ResultClass};
@@ -32,27 +31,17 @@ impl Checker for HttpRecovery {
     fn check(&self, history: &History) -> Finding {
         let analysis = Analysis::new(&self.0, history);
         let outage = analysis.tracker.outage.as_ref();
-        let (verdict, summary) = if let Some(outage) = outage {
+        let result = if let Some(outage) = outage {
             let Endpoint { node, path } = &outage.endpoint;
             let seconds = self.0.recovery_seconds;
             let cause = analysis.cause(outage);
-            (
-                Verdict::Invalid,
-                format!("{node} did not serve {path} again within {seconds} s after {cause}"),
-            )
-        } else if let Some(gap) = analysis.missing_evidence() {
-            gap.verdict_and_summary()
+            Ok(format!("{node} did not serve {path} again within {seconds} s after {cause}"))
         } else {
-            (Verdict::Valid, analysis.coverage())
+            analysis.missing_evidence().map_or_else(|| Ok(analysis.coverage()), Err)
         };
-        Finding {
-            checker: self.name().to_owned(),
-            keyspace: Some(self.0.keyspace.clone()),
-            verdict,
-            summary,
-            anomalies: outage.iter().map(|it| analysis.explain(it)).collect(),
-            levels: Vec::new(),
-        }
+        Finding::of(self.name(), result)
+            .in_keyspace(&self.0.keyspace.as_str().into())
+            .with_anomalies(outage.iter().map(|it| analysis.explain(it)).collect())
     }
 }
 
@@ -172,11 +161,11 @@ impl<'a> Analysis<'a> {
         let first_failed =
             requests().find(|it| it.began >= *since && self.has_failed(endpoint, it));
         let last_failed = requests().find(|it| it.began == *until);
-        Anomaly {
-            name: AnomalyKind::NoProgressAfterHealing.name().to_owned(),
-            key: last_failed.and_then(|it| it.key.clone()),
-            witness: [served, first_failed, last_failed].into_iter().flatten().cloned().collect(),
-            because: format!(
+        Anomaly::new(
+            AnomalyKind::NoProgressAfterHealing,
+            last_failed.and_then(|it| it.key.clone()),
+            [served, first_failed, last_failed].into_iter().flatten().cloned().collect(),
+            format!(
                 "Before the faults, {} answered GET {} with {}. After {} was healed, {failures} requests failed in \
                  {} s, without {STREAK} successes in a row. The last result was: {result}. If the application needs \
                  more time, raise `recovery-seconds`.",
@@ -186,8 +175,7 @@ impl<'a> Analysis<'a> {
                 self.cause(outage),
                 (until - since) / 1_000_000_000,
             ),
-            cycle: Vec::new(),
-        }
+        )
     }
 }
 

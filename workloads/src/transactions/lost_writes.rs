@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 use checker::{
     Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Operation, Reason, Rounds, Value,
-    Verdict,
 };
 
 use super::micro_op::{self, Action, MicroOp};
@@ -60,23 +59,21 @@ impl Checker for LostWrites {
         let anomalies: Vec<Anomaly> = keys.iter().filter_map(Key::first_loss).collect();
         let (all, unread) = (keys.len(), keys.iter().filter(|key| key.reads.is_empty()).count());
         let pending = keys.iter().filter(|key| key.is_pending()).count();
-        let (verdict, summary) = match (anomalies.len(), unread) {
+        let result = match (anomalies.len(), unread) {
             _ if all == 0 => Reason::NothingSucceeded.unknown("no write was committed"),
             (0, _) if pending > 0 => Reason::FinalReadsCutShort.unknown(format!(
                 "the final reads of {pending} keys ended before a missing write was due"
             )),
-            (0, 0) => (
-                Verdict::Valid,
-                format!("{all} written keys: no final read lacks a committed append or is empty"),
-            ),
+            (0, 0) => Ok(format!(
+                "{all} written keys: no final read lacks a committed append or is empty"
+            )),
             (0, _) => Reason::UnansweredFinalReads
                 .unknown(format!("{unread} of {all} written keys had no successful final read")),
-            (lost, _) => {
-                (Verdict::Invalid, format!("{lost} of {all} written keys lack a committed write"))
-            }
+            (lost, _) => Ok(format!("{lost} of {all} written keys lack a committed write")),
         };
-        let (checker, keyspace) = (self.name().to_owned(), Some(self.keyspace.clone()));
-        Finding { checker, keyspace, verdict, summary, anomalies, levels: Vec::new() }
+        Finding::of(self.name(), result)
+            .in_keyspace(&self.keyspace.as_str().into())
+            .with_anomalies(anomalies)
     }
 }
 
@@ -130,17 +127,11 @@ impl<'h> Key<'h> {
         self.reads.values().filter(|it| it.is_due != Some(false)).find_map(|read| {
             let reader = read.reader;
             let (writer, write) = self.missed_by(read)?;
-            Some(Anomaly {
-                name: AnomalyKind::LostAcknowledgedWrite.name().to_owned(),
-                key: reader.key.clone(),
-                witness: vec![(*writer).clone(), reader.clone()],
-                because: format!(
+            Some(Anomaly::new(AnomalyKind::LostAcknowledgedWrite, reader.key.clone(), vec![(*writer).clone(), reader.clone()], format!(
                     "The first transaction wrote {} to key {} and committed. The second is a final read, after \
                      all faults had ended and replicas had time to catch up, and does not show it.",
                     write.value, write.key
-                ),
-                cycle: Vec::new(),
-            })
+                )))
         })
     }
 }

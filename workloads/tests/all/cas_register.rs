@@ -25,7 +25,11 @@ fn a_mismatch_observes_the_register_and_an_error_does_not() {
         ([write, error, ["read", "null", "ok", "1"]], Unknown),
     ] {
         let findings = checker::check_all(&history("k:0", &operations), &checkers);
-        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict)), expected, "{findings:?}");
+        assert_eq!(
+            Verdict::worst(findings.iter().map(|it| it.verdict())),
+            expected,
+            "{findings:?}"
+        );
     }
 }
 
@@ -42,7 +46,7 @@ fn a_run_without_a_successful_swap_says_so() {
         (["cas", "[1,3]", "ok", "[1,3]"], Valid),
     ] {
         let history = history("k:0", &[write, read, mismatch, last]);
-        assert_eq!(activity.check(&history).verdict, expected, "{last:?}");
+        assert_eq!(activity.check(&history).verdict(), expected, "{last:?}");
         assert!(workload.not_checked(&history).is_empty());
     }
     let gaps = workload.not_checked(&history("k:0", &[write, read]));
@@ -54,12 +58,12 @@ fn the_final_value_counts_as_a_read_only_after_quiescence() {
     let checkers =
         parse("cas-register: { keyspace: k }").unwrap().build().checkers(1, &Budget::default());
     let lost = history("k:0", &[["write", "1", "ok", "1"], ["read-replica", "null", "ok", "null"]]);
-    assert_eq!(checkers[1].check(&lost).verdict, Valid);
+    assert_eq!(checkers[1].check(&lost).verdict(), Valid);
     let mut events = lost.events().to_vec();
     let quiesce =
         r#"{"time":1,"process":"nemesis","type":"info","f":"quiesce","value":{"quiescent":true}}"#;
     events.insert(2, serde_json::from_str(quiesce).unwrap());
-    assert_eq!(checkers[1].check(&History::from_events(events).unwrap()).verdict, Invalid);
+    assert_eq!(checkers[1].check(&History::from_events(events).unwrap()).verdict(), Invalid);
 }
 
 #[tokio::test]

@@ -99,7 +99,7 @@ fn a_built_in_model_checks_custom_operations_if_each_kind_succeeded() {
             ["dequeue", "null", outcome, result],
         ];
         let findings = checker::check_all(&history("custom:0", &operations), &checkers);
-        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict)), expected);
+        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict())), expected);
     }
 }
 
@@ -121,7 +121,7 @@ fn only_a_clean_report_of_a_command_is_valid() {
             .run(&history, file.path())
     };
     let valid = r#"{"verdict":"valid"}"#;
-    assert_eq!(run(valid, "test $SCHISM_KEYSPACE = custom").verdict, Verdict::Valid);
+    assert_eq!(run(valid, "test $SCHISM_KEYSPACE = custom").verdict(), Verdict::Valid);
     for (output, then, reason) in [
         (valid, "echo oops >&2; exit 1", "1: oops"),
         (valid, "kill -9 $$", "SIGKILL"),
@@ -133,12 +133,12 @@ fn only_a_clean_report_of_a_command_is_valid() {
     ] {
         let finding = run(output, then);
         assert!(
-            finding.verdict == Verdict::Unknown && finding.summary.contains(reason),
+            finding.verdict() == Verdict::Unknown && finding.summary.contains(reason),
             "{finding:?}"
         );
     }
     let finding = run(r#"{"verdict":"invalid","anomalies":[{"name":"x","lines":[2]}]}"#, "exit 1");
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert_eq!(finding.anomalies[0].witness, history.operations()[..1]);
 }
 
@@ -154,6 +154,6 @@ fn a_built_in_checker_does_not_guess_what_a_result_means() {
         (["write", "2", "ok", "false"], Verdict::Unknown),
     ] {
         let history = history("k:0", &[["write", "1", "ok", "1"], operation]);
-        assert_eq!(checkers[1].check(&history).verdict, expected, "{operation:?}");
+        assert_eq!(checkers[1].check(&history).verdict(), expected, "{operation:?}");
     }
 }

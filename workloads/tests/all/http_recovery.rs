@@ -60,7 +60,7 @@ fn an_application_must_serve_as_well_as_before_after_each_fault() {
         ("429*65", Verdict::Unknown),
     ] {
         let finding = check(&format!("200*10 [db 500 ] {afterwards}"));
-        assert_eq!(finding.verdict, verdict, "{afterwards}: {}", finding.summary);
+        assert_eq!(finding.verdict(), verdict, "{afterwards}: {}", finding.summary);
     }
 }
 
@@ -73,7 +73,7 @@ fn the_verdict_says_what_the_requests_did_not_reach() {
         ("404*10 [web 500 ] 404*10", Verdict::Valid, "/ only ever answered 404"),
     ] {
         let finding = check(script);
-        assert_eq!(finding.verdict, verdict, "{script}");
+        assert_eq!(finding.verdict(), verdict, "{script}");
         assert!(finding.summary.contains(summary), "{script}: {}", finding.summary);
     }
 }

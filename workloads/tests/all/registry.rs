@@ -79,7 +79,7 @@ fn a_registered_workload_needs_a_checker_and_operations_that_succeed() {
         "locks:0",
         &[["acquire", "1", "ok", "1"], ["release", "1", "fail", "1"]],
     );
-    assert_eq!(checkers[0].check(&history).verdict, checker::Verdict::Unknown);
+    assert_eq!(checkers[0].check(&history).verdict(), checker::Verdict::Unknown);
 }
 
 #[test]

@@ -164,12 +164,11 @@ impl<'k, 'h> Origins<'k, 'h> {
                 told.reply().map(shorten).unwrap_or_default()
             ),
         };
-        Anomaly {
-            name: name.to_owned(),
-            key: told.key.clone(),
-            witness: cast.witness(),
-            because: format!("{} {then}", cast.introduction()),
-            cycle: Vec::new(),
-        }
+        Anomaly::named(
+            name,
+            told.key.clone(),
+            cast.witness(),
+            format!("{} {then}", cast.introduction()),
+        )
     }
 }

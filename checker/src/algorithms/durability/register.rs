@@ -78,11 +78,11 @@ fn explain(
         let why = cast.before(&older, &lost);
         format!("{write} comes after {}, because {why}; and ", cast.label(&older))
     });
-    Anomaly {
-        name: super::LOST_WRITE.to_owned(),
-        key: copy.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Anomaly::named(
+        super::LOST_WRITE,
+        copy.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {after}{write} comes before {found}, because {}. However {found} shows {}, \
              {held}: {write} is lost.{}",
             cast.introduction(),
@@ -90,6 +90,5 @@ fn explain(
             copy.reply().map(shorten).unwrap_or_default(),
             winner.map(|it| it.explain(&cast)).unwrap_or_default(),
         ),
-        cycle: Vec::new(),
-    }
+    )
 }

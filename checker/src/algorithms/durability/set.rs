@@ -67,18 +67,17 @@ impl<'c, 'h> Held<'c, 'h> {
             1 => " One more element of this key is missing there.".to_owned(),
             more => format!(" {more} more elements of this key are missing there."),
         };
-        Anomaly {
-            name: super::LOST_WRITE.to_owned(),
-            key: add.key.clone(),
-            witness: cast.witness(),
-            because: format!(
+        Anomaly::named(
+            super::LOST_WRITE,
+            add.key.clone(),
+            cast.witness(),
+            format!(
                 "{} Then {found} must show {element}, because {}, and nothing removes an element. \
                  However {found} misses {element}: a contradiction. {elsewhere}.{more}",
                 cast.introduction(),
                 cast.before(&add, &copy),
             ),
-            cycle: Vec::new(),
-        }
+        )
     }
 }
 

@@ -90,11 +90,11 @@ impl<'h> RequiredWrites<'h> {
         let (missed, copy) = (self.missed_by(copy)?.operation(), copy.operation());
         let cast = LabelledOperations::new([&missed, &copy]);
         let (write, found) = (cast.label(&missed), cast.label(&copy));
-        Some(Anomaly {
-            name: super::LOST_WRITE.to_owned(),
-            key: copy.key.clone(),
-            witness: cast.witness(),
-            because: format!(
+        Some(Anomaly::named(
+            super::LOST_WRITE,
+            copy.key.clone(),
+            cast.witness(),
+            format!(
                 "{} Then {found} must show {value}, because {}, and no update that may have happened \
                  had read {value} and so replaced it. However {found} shows {}: {write} is lost.",
                 cast.introduction(),
@@ -102,8 +102,7 @@ impl<'h> RequiredWrites<'h> {
                 copy.reply().map(shorten).unwrap_or_default(),
                 value = shorten(&missed.argument),
             ),
-            cycle: Vec::new(),
-        })
+        ))
     }
 }
 

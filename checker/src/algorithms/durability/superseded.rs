@@ -67,11 +67,11 @@ impl<'h> StuckRead<'h> {
     fn explain(&self) -> Anomaly {
         let [write, read, other] = [self.write, self.read, self.other].map(|it| it.operation());
         let labelled = LabelledOperations::new([&write, &read, &other]);
-        Anomaly {
-            name: super::LOST_WRITE.to_owned(),
-            key: read.key.clone(),
-            witness: labelled.witness(),
-            because: format!(
+        Anomaly::named(
+            super::LOST_WRITE,
+            read.key.clone(),
+            labelled.witness(),
+            format!(
                 "{} Then nothing has overwritten {}, because {} returns it after the cluster has had its \
                  time to converge. However {} shows {}, which an earlier indeterminate update left.",
                 labelled.introduction(),
@@ -80,8 +80,7 @@ impl<'h> StuckRead<'h> {
                 labelled.label(&read),
                 read.reply().map(shorten).unwrap_or_default(),
             ),
-            cycle: Vec::new(),
-        }
+        )
     }
 }
 

@@ -62,13 +62,12 @@ impl<C> Witness<'_, C> {
     /// by their labels.
     pub(crate) fn anomaly(&self, name: &str, sentence: &str) -> Anomaly {
         let cast = self.cast();
-        Anomaly {
-            name: name.to_owned(),
-            key: self.members.first().and_then(|(operation, _)| operation.key.clone()),
-            witness: cast.witness(),
-            because: format!("{} {sentence}", cast.introduction()),
-            cycle: Vec::new(),
-        }
+        Anomaly::named(
+            name,
+            self.members.first().and_then(|(operation, _)| operation.key.clone()),
+            cast.witness(),
+            format!("{} {sentence}", cast.introduction()),
+        )
     }
 }
 

@@ -98,13 +98,12 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
             shown_by(&read, &value)
         ),
     };
-    Anomaly {
-        name: name.to_owned(),
-        key: read.key.clone(),
-        witness: cast.witness(),
-        because: format!("{} {then}", cast.introduction()),
-        cycle: Vec::new(),
-    }
+    Anomaly::named(
+        name,
+        read.key.clone(),
+        cast.witness(),
+        format!("{} {then}", cast.introduction()),
+    )
 }
 
 /// Describes the reply of a read; for an operation with an empty reply, `value` itself.

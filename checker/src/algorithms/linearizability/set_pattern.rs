@@ -51,12 +51,13 @@ pub(crate) fn name(witness: &[(&Operation, Option<Value>)]) -> Option<Anomaly> {
         .or_else(|| incomparable(&adds, &sights, &cast))?;
     // A pattern that needs only some of the operations would be a smaller witness than the one
     // given.
-    (members.len() == witness.len()).then(|| Anomaly {
-        name: name.to_owned(),
-        key: members[0].key.clone(),
-        witness: cast.witness(),
-        because: format!("{} {sentence}", cast.introduction()),
-        cycle: Vec::new(),
+    (members.len() == witness.len()).then(|| {
+        Anomaly::named(
+            name,
+            members[0].key.clone(),
+            cast.witness(),
+            format!("{} {sentence}", cast.introduction()),
+        )
     })
 }
 

@@ -2,7 +2,7 @@
 //! in order.
 
 use crate::algorithms::orders::registers::Registers;
-use crate::finding::{Anomaly, Finding, Verdict};
+use crate::finding::{Anomaly, Finding};
 use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
 use crate::verdict::reason::{Reason, Undecided};
@@ -60,16 +60,16 @@ impl Ruling {
             let lines = anomaly.witness.iter().map(|operation| operation.completed);
             (lines.max().flatten(), anomaly.key.clone())
         });
-        let (verdict, result) = if self.is_broken() {
-            (Verdict::Invalid, format!("not {good} ({})", self.names()))
+        let is_empty = !self.is_broken() && self.judged == 0 && self.open.is_empty();
+        let result = if self.is_broken() {
+            format!("not {good} ({})", self.names())
         } else if self.judged == 0 {
-            (Verdict::Valid, "nothing was checked".to_owned())
+            "nothing was checked".to_owned()
         } else if self.open.is_empty() {
-            (Verdict::Valid, good.to_owned())
+            good.to_owned()
         } else {
-            (Verdict::Valid, format!("no violation found, but not proven {good}"))
+            format!("no violation found, but not proven {good}")
         };
-        let is_empty = verdict == Verdict::Valid && self.judged == 0 && self.open.is_empty();
         let mut parts = vec![result];
         parts.append(&mut self.notes);
         if !self.open.is_empty() {
@@ -77,9 +77,11 @@ impl Ruling {
             let first: Vec<_> = self.open.iter().take(NAMED).map(|it| it.detail.as_str()).collect();
             parts.push(format!("unknown: {}{more}", first.join("; ")));
         }
-        Finding::new(checker, verdict, format!("{}: {}", self.sums, parts.join("; ")))
-            .at_best_unknown(self.open.iter().map(|it| it.reason))
-            .at_best_unknown(is_empty.then_some(Reason::NothingSucceeded))
+        Finding::new(checker, format!("{}: {}", self.sums, parts.join("; ")))
+            .with_undecided(self.open)
+            .with_undecided(
+                is_empty.then(|| Reason::NothingSucceeded.because("nothing was checked")),
+            )
             .in_keyspace(keyspace)
             .with_anomalies(self.anomalies)
     }

@@ -54,7 +54,7 @@ pub(crate) fn anomaly_beside(
         format!("{crashed} happened, because {reader} read from it.")
     }));
     sentences.push(because(&telling));
-    Anomaly { name: name.to_owned(), key, witness, because: sentences.join(" "), cycle: Vec::new() }
+    Anomaly::named(name, key, witness, sentences.join(" "))
 }
 
 /// Returns the reads that prove that unanswered `steps` happened: for each, a chain of readers up

@@ -41,13 +41,7 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
         count(asked.len(), "operation"),
     );
     let name = AnomalyKind::AnswerWithoutMajority.name().to_owned();
-    Some(Anomaly {
-        name,
-        key: first.key.clone(),
-        witness: cast.witness(),
-        because,
-        cycle: Vec::new(),
-    })
+    Some(Anomaly::named(name, first.key.clone(), cast.witness(), because))
 }
 
 /// Returns the first read of `key` that shows an update which a side without a majority had failed.
@@ -114,13 +108,7 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
             answered(&self.asked),
         );
         let name = AnomalyKind::AvailabilityViolation.name().to_owned();
-        Some(Anomaly {
-            name,
-            key: first.key.clone(),
-            witness: cast.witness(),
-            because,
-            cycle: Vec::new(),
-        })
+        Some(Anomaly::named(name, first.key.clone(), cast.witness(), because))
     }
 }
 

@@ -231,7 +231,7 @@ fn explaining_values(
     }
     let alone = canonical::replay(&anomaly.witness);
     let explains = |initial: &Datum| {
-        checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict
+        checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict()
             != Verdict::Invalid
     };
     (!explains(&Datum::Nil)).then(|| values.into_iter().filter(explains).collect())
@@ -270,7 +270,7 @@ impl UnknownInitial {
     /// Returns the finding, and the guesses that it depends on.
     fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
         let strict = self.0.check(history);
-        if strict.verdict != Verdict::Invalid {
+        if strict.verdict() != Verdict::Invalid {
             return (strict, Vec::new());
         }
         let ledger = history.ledger();
@@ -305,7 +305,11 @@ impl UnknownInitial {
         let description = Guess::describe(&kept, ledger);
 
         let summary = format!("{description}; then {}", again.summary);
-        (Finding { summary, ..again }.at_best_unknown([Reason::InitialValue]), kept)
+        (
+            Finding { summary, ..again }
+                .with_undecided([Reason::InitialValue.because(description)]),
+            kept,
+        )
     }
 }
 

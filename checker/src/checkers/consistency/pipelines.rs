@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::AnomalyKind;
 use crate::event::{Function, Value};
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::pipeline::{self, READ_KEY};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::Reason;
+use crate::verdict::reason::{Reason, Undecided};
 use crate::{Operation, Outcome};
 
 /// Checks that pipelined commands took effect in their order, and lasted.
@@ -61,8 +61,8 @@ impl Pipelines {
         Ok(())
     }
 
-    fn finding(&self, verdict: Verdict, summary: String) -> Finding {
-        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
+    fn finding(&self, result: Result<String, Undecided>) -> Finding {
+        Finding::of(self.name(), result).in_keyspace(&self.keyspace)
     }
 }
 
@@ -73,9 +73,9 @@ impl Checker for Pipelines {
 
     fn check(&self, history: &History) -> Finding {
         if let Err(why) = self.validate(history) {
-            let (verdict, summary) =
+            let result =
                 Reason::UnsupportedOperation.unknown(format!("nothing was checked: {why}"));
-            return self.finding(verdict, summary);
+            return self.finding(result);
         }
         let (mut anomalies, mut complete) = (Vec::new(), BTreeMap::new());
         let mut observed = BTreeMap::<_, Vec<_>>::new();
@@ -111,23 +111,18 @@ impl Checker for Pipelines {
                 anomalies.extend(observations::check(pipeline, &observations));
             }
         }
-        let (verdict, summary) = match (anomalies.len(), complete.len()) {
+        let result = match (anomalies.len(), complete.len()) {
             (0, 0) => Reason::NothingSucceeded.unknown("no pipeline was answered without an error"),
             (0, _) if attempted > 0 && checked == 0 => Reason::NothingSucceeded
                 .unknown("no observed pipeline was answered without an error"),
             (0, all) if checked > 0 => {
                 let (all, checked) = (count(all, "pipeline"), count(checked, "observation"));
-                (
-                    Verdict::Valid,
-                    format!("{all} took effect in order, also in {checked} by other clients"),
-                )
+                Ok(format!("{all} took effect in order, also in {checked} by other clients"))
             }
-            (0, all) => {
-                (Verdict::Valid, format!("{} took effect in order", count(all, "pipeline")))
-            }
-            (wrong, _) => (Verdict::Invalid, count(wrong, "wrong result")),
+            (0, all) => Ok(format!("{} took effect in order", count(all, "pipeline"))),
+            (wrong, _) => Ok(count(wrong, "wrong result")),
         };
-        self.finding(verdict, summary).with_anomalies(anomalies)
+        self.finding(result).with_anomalies(anomalies)
     }
 }
 
@@ -171,13 +166,7 @@ fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
 
 fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
     let (name, key) = (name.to_owned(), witness[0].key.clone());
-    Anomaly {
-        name,
-        key,
-        witness: witness.iter().copied().cloned().collect(),
-        because,
-        cycle: Vec::new(),
-    }
+    Anomaly::named(name, key, witness.iter().copied().cloned().collect(), because)
 }
 
 /// What the keys of one pipeline hold.

@@ -206,11 +206,11 @@ impl<'h> Stale<'h> {
             let value = shorten(&missed.argument);
             format!("; and no update that may have happened had read {value} by then")
         };
-        Anomaly {
-            name: AnomalyKind::StaleRead.name().to_owned(),
-            key: read.key.clone(),
-            witness: cast.witness(),
-            because: format!(
+        Anomaly::new(
+            AnomalyKind::StaleRead,
+            read.key.clone(),
+            cast.witness(),
+            format!(
                 "{} Then {early} comes before {late}, because {}{}. However {late} does not see \
                  {early}, {} after it was acknowledged: a contradiction.",
                 cast.introduction(),
@@ -218,7 +218,6 @@ impl<'h> Stale<'h> {
                 missed.replaced().map(unread).unwrap_or_default(),
                 ms(self.late()),
             ),
-            cycle: Vec::new(),
-        }
+        )
     }
 }

@@ -216,10 +216,11 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
         || "the key's initial value".to_owned(),
         |older| format!("the value of {}", cast.label(older)),
     );
-    Anomaly {
-        name: AnomalyKind::StaleRead.name().to_owned(),
-        key: read.key.clone(),
-        because: format!(
+    Anomaly::new(
+        AnomalyKind::StaleRead,
+        read.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {} returned {value}, although {} began after that had taken effect, and {}: \
              {} later. {} definitely came in between. At most {} and {} are allowed.",
             cast.introduction(),
@@ -231,7 +232,5 @@ fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {
             count(bound.versions as usize, "version"),
             ms(u64::try_from(bound.late.as_nanos()).unwrap_or(u64::MAX)),
         ),
-        witness: cast.witness(),
-        cycle: Vec::new(),
-    }
+    )
 }

@@ -54,33 +54,32 @@ impl Transactions {
     }
 
     pub(crate) fn finding(&self, analysis: &Result<Analysis<'_>, String>) -> Finding {
-        let finding = |verdict, summary| {
-            Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
-        };
+        let finding = |result| Finding::of(self.name(), result).in_keyspace(&self.keyspace);
         let analysis = match analysis {
             Ok(analysis) => analysis,
             Err(why) => {
-                let (verdict, summary) =
-                    Reason::UnsupportedOperation.unknown(format!("nothing was checked: {why}"));
-                return finding(verdict, summary);
+                return finding(
+                    Reason::UnsupportedOperation.unknown(format!("nothing was checked: {why}")),
+                );
             }
         };
-        let (verdict, anomalies) = (analysis.verdict(self.level), analysis.anomalies(self.level));
-        let result = match verdict {
-            Verdict::Valid => "an execution at this level explains every read".to_owned(),
+        let anomalies = analysis.anomalies(self.level);
+        let transactions = count(analysis.transactions(), "transaction");
+        let sums = format!("{transactions}, {}", count(analysis.keys(), "key"));
+        let result = match analysis.verdict(self.level) {
+            Verdict::Valid => Ok(format!("{sums}: an execution at this level explains every read")),
             Verdict::Unknown => {
                 let why = analysis.why_undecided(self.level, &self.budget);
-                why.preceded_by("no anomaly found, but ").to_string()
+                Err(why.preceded_by(&format!("{sums}: no anomaly found, but ")))
             }
             Verdict::Invalid => {
                 let mut names: Vec<String> = anomalies.iter().map(|it| it.name.clone()).collect();
                 names.dedup();
-                enumerate(&names)
+                assert!(!names.is_empty(), "{} is violated, but no anomaly shows it", self.name());
+                Ok(format!("{sums}: {}", enumerate(&names)))
             }
         };
-        let transactions = count(analysis.transactions(), "transaction");
-        let summary = format!("{transactions}, {}: {result}", count(analysis.keys(), "key"));
-        Finding { anomalies, levels: analysis.levels(), ..finding(verdict, summary) }
+        Finding { anomalies, levels: analysis.levels(), ..finding(result) }
     }
 }
 

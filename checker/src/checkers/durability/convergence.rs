@@ -110,7 +110,7 @@ impl Checker for Convergence {
         let valid =
             if has_compared { "equal on all replicas" } else { "read from their only replica" };
         let mut finding = tally.finding(self.name(), &self.keyspace, valid);
-        let has_converged = has_compared && finding.verdict == Verdict::Valid;
+        let has_converged = has_compared && finding.verdict() == Verdict::Valid;
         if let Some((took, key)) = latest.filter(|_| has_converged) {
             let (summary, took) = (finding.summary, ms(took));
             finding.summary = format!(
@@ -150,18 +150,17 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
     let (first, other) = (first.operation(), other.operation());
     let cast = LabelledOperations::new([&first, &other]);
     let held: Vec<String> = copies.held.iter().map(|copy| holding(&copy.operation())).collect();
-    Some(Anomaly {
-        name: AnomalyKind::DivergentReplicas.name().to_owned(),
-        key: first.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Some(Anomaly::new(
+        AnomalyKind::DivergentReplicas,
+        first.key.clone(),
+        cast.witness(),
+        format!(
             "{} In the end {}. However all replicas of a key must hold the same data: their \
              {differ} differ.",
             cast.introduction(),
             enumerate(&held)
         ),
-        cycle: Vec::new(),
-    })
+    ))
 }
 
 /// Describes a copy: `n1 holds {1 2} (version a)`.

@@ -127,11 +127,11 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
     let [write, by, read] = [pair.replaced, pair.by, pair.read].map(|act| act.operation());
     let cast = LabelledOperations::new([&write, &by, &read]);
     let (value, newer) = (shorten(&write.argument), shorten(&by.argument));
-    Anomaly {
-        name: AnomalyKind::FalseSibling.name().to_owned(),
-        key: read.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Anomaly::new(
+        AnomalyKind::FalseSibling,
+        read.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {newer} replaced {value}, because {} had read {value}, which only {} wrote, \
              and the context of {newer} covers what its writer had read. However {} shows {value} \
              beside {newer}: a contradiction.",
@@ -140,6 +140,5 @@ fn explain(pair: &Pair<'_>) -> Anomaly {
             cast.label(&write),
             cast.label(&read),
         ),
-        cycle: Vec::new(),
-    }
+    )
 }

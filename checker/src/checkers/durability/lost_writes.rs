@@ -20,7 +20,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::algorithms::durability::LOST_WRITE;
 use crate::algorithms::durability::{
     Act, Classes, Conflicts, Copies, Decision, Elements, Fates, Held, Key, Observation, Origins,
     RequiredWrites, Usage, decide_superseded, lost_write, obligations,
@@ -83,7 +82,7 @@ impl Checker for LostWrites {
     }
 
     fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(LOST_WRITE)
+        finding.has_only(crate::AnomalyKind::LostAcknowledgedWrite)
     }
 
     fn needs_all_replicas(&self) -> bool {

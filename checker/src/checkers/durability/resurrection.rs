@@ -145,11 +145,11 @@ fn explain(found: &Return<'_>) -> Anomaly {
         let held = removal.replaced().map(|_| format!("; and {held}")).unwrap_or_default();
         format!("{}{held}", cast.before(&write, &removal))
     };
-    Anomaly {
-        name: AnomalyKind::Resurrection.name().to_owned(),
-        key: read.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Anomaly::new(
+        AnomalyKind::Resurrection,
+        read.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {gone} removed {value}, because {why}; and {gone} comes before {late}, \
              because {}. However {late} shows {}: {value} was resurrected.{}",
             cast.introduction(),
@@ -157,6 +157,5 @@ fn explain(found: &Return<'_>) -> Anomaly {
             read.reply().map(shorten).unwrap_or_default(),
             found.winner.map(|it| it.explain(&cast)).unwrap_or_default(),
         ),
-        cycle: Vec::new(),
-    }
+    )
 }

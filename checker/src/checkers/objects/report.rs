@@ -64,13 +64,12 @@ impl<'h> Report<'h> {
             entries.iter().map(|entry| operation(self.ledger, entry)).collect();
         let labelled = LabelledOperations::new(&operations);
         let labels: Vec<_> = operations.iter().map(|operation| labelled.label(operation)).collect();
-        self.anomalies.push(Anomaly {
-            name: name.to_owned(),
-            key: None,
-            witness: labelled.witness(),
-            because: format!("{} {}: a contradiction.", labelled.introduction(), explain(&labels)),
-            cycle: Vec::new(),
-        });
+        self.anomalies.push(Anomaly::named(
+            name,
+            None,
+            labelled.witness(),
+            format!("{} {}: a contradiction.", labelled.introduction(), explain(&labels)),
+        ));
     }
 
     /// Whether the current key has an anomaly.

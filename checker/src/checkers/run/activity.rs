@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::event::Function;
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
 use crate::history::History;
@@ -73,21 +73,24 @@ impl Checker for Activity {
     fn check(&self, history: &History) -> Finding {
         let seen = Seen::of(history.ledger(), &self.keyspace);
         let asked = count(seen.all.asked, "operation");
-        let (verdict, summary) = if let Some(why) = seen.idle(self.needs_updates) {
+        let result = if let Some(why) = seen.idle(self.needs_updates) {
             let errors = self.most_frequent_error(history);
             let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
             Reason::NothingSucceeded
                 .unknown(format!("nothing was checked: {asked} invoked, {why}{errors}"))
         } else if seen.has_transactions {
-            (Verdict::Valid, format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
+            Ok(format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
         } else {
             let (updates, reads) =
                 (count(seen.all.ok - seen.reads.ok, "update"), count(seen.reads.ok, "read"));
-            (Verdict::Valid, format!("{asked} invoked, {updates} and {reads} acknowledged"))
+            Ok(format!("{asked} invoked, {updates} and {reads} acknowledged"))
         };
-        let taken = self.taken.map(|it| format!("; inferred model: {it}; override with -m"));
-        let summary = summary + &taken.unwrap_or_default();
-        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
+        let taken = self
+            .taken
+            .map(|it| format!("; inferred model: {it}; override with -m"))
+            .unwrap_or_default();
+        let result = result.map(|it| it + &taken).map_err(|it| it.followed_by(&taken));
+        Finding::of(self.name(), result).in_keyspace(&self.keyspace)
     }
 }
 

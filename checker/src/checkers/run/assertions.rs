@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::AnomalyKind;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes;
@@ -29,20 +29,21 @@ impl Checker for Assertions {
         for note in history.notes_of::<notes::Assertions>() {
             passed = passed.max(note.passed);
             for (message, text) in note.failed {
-                anomalies.entry(message).or_insert_with_key(|message| Anomaly {
-                    name: AnomalyKind::FailedAssertion.name().to_owned(),
-                    key: Some(message.clone()),
-                    witness: Vec::new(),
-                    because: format!("On {}, {text}", note.node),
-                    cycle: Vec::new(),
+                anomalies.entry(message).or_insert_with_key(|message| {
+                    Anomaly::new(
+                        AnomalyKind::FailedAssertion,
+                        Some(message.clone()),
+                        Vec::new(),
+                        format!("On {}, {text}", note.node),
+                    )
                 });
             }
         }
-        let (verdict, summary) = match anomalies.len() {
-            0 => (Verdict::Valid, format!("none failed; a node evaluated up to {passed}")),
-            failed => (Verdict::Invalid, format!("{} failed", count(failed, "assertion"))),
+        let summary = match anomalies.len() {
+            0 => format!("none failed; a node evaluated up to {passed}"),
+            failed => format!("{} failed", count(failed, "assertion")),
         };
-        Finding::new(self.name(), verdict, summary)
+        Finding::new(self.name(), summary)
             .with_anomalies(anomalies.into_values().collect())
             .unless_malformed::<notes::Assertions>(history)
     }

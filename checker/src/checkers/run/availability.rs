@@ -30,7 +30,7 @@ use crate::algorithms::durability::{Act, Copies, Key};
 use crate::algorithms::service::cut::Cut;
 use crate::algorithms::service::refusal::{self, UnansweredRequests};
 use crate::algorithms::service::sides::{Duty, Sides};
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::{count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -129,13 +129,14 @@ impl Checker for Availability {
             anomalies.extend(silence.and_then(|silence| silence.anomaly()));
         }
         let judged = sides.cuts().iter().filter(|cut| self.is_judged(cut, &sides)).count();
-        let (verdict, reason) = match (anomalies.is_empty(), judged) {
-            (false, _) => (Verdict::Invalid, None),
-            (true, 0) => (Verdict::Valid, Some(Reason::NotExercised)),
-            (true, _) => (Verdict::Valid, excuse.is_some().then_some(Reason::Starved)),
+        let reason = match (anomalies.is_empty(), judged) {
+            (false, _) => None,
+            (true, 0) => Some(Reason::NotExercised),
+            (true, _) => excuse.is_some().then_some(Reason::Starved),
         };
-        Finding::new(self.name(), verdict, summary(&sides, judged) + &excuse.unwrap_or_default())
-            .at_best_unknown(reason)
+        let summary = summary(&sides, judged) + &excuse.unwrap_or_default();
+        Finding::new(self.name(), &summary)
+            .with_undecided(reason.map(|it| it.because(&summary)))
             .in_keyspace(&self.keyspace)
             .with_anomalies(anomalies)
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use crate::AnomalyKind;
 use crate::event::Function;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::operation::{Operation, Outcome};
@@ -40,7 +40,7 @@ impl Checker for Commands {
         for run in runs.iter().filter(|run| run.outcome != Outcome::Info) {
             unfinished.remove(program(run));
         }
-        let (verdict, how) = match (anomalies.len(), ended) {
+        let result = match (anomalies.len(), ended) {
             (0, 0) => Reason::CommandUnfinished.unknown("none finished"),
             (0, _) if !unfinished.is_empty() => {
                 let last = runs.iter().rfind(|run| unfinished.contains(program(run)));
@@ -52,13 +52,14 @@ impl Checker for Commands {
                 };
                 Reason::CommandUnfinished.unknown(how)
             }
-            (0, _) if ended == runs.len() => (Verdict::Valid, "all succeeded".to_owned()),
-            (0, _) => (Verdict::Valid, format!("{ended} succeeded, and no other finished in time")),
-            (failed, _) => (Verdict::Invalid, format!("{failed} failed")),
+            (0, _) if ended == runs.len() => Ok("all succeeded".to_owned()),
+            (0, _) => Ok(format!("{ended} succeeded, and no other finished in time")),
+            (failed, _) => Ok(format!("{failed} failed")),
         };
         let (all, of) = (count(runs.len(), "run"), count(programs.len(), "program"));
-        let summary = format!("{all} of {of}: {how}");
-        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
+        let sums = format!("{all} of {of}: ");
+        let result = result.map(|how| format!("{sums}{how}")).map_err(|why| why.preceded_by(&sums));
+        Finding::of(self.name(), result).with_anomalies(anomalies)
     }
 }
 
@@ -69,11 +70,10 @@ fn program(run: &Operation) -> &str {
 fn anomaly(run: &Operation) -> Anomaly {
     let name = program(run);
     let said = run.error.as_deref().unwrap_or("no output");
-    Anomaly {
-        name: AnomalyKind::FailedTestCommand.name().to_owned(),
-        key: Some(name.to_owned()),
-        witness: vec![run.clone()],
-        because: format!("The program {name} ended with {said}"),
-        cycle: Vec::new(),
-    }
+    Anomaly::new(
+        AnomalyKind::FailedTestCommand,
+        Some(name.to_owned()),
+        vec![run.clone()],
+        format!("The program {name} ended with {said}"),
+    )
 }

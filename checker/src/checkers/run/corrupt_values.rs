@@ -28,7 +28,7 @@ impl CorruptValues {
 
     /// Returns the finding only if it is a violation, because not every client looks for corrupt values.
     pub fn violation(history: &History) -> Option<Finding> {
-        Some(CorruptValues.check(history)).filter(|it| it.verdict == Verdict::Invalid)
+        Some(CorruptValues.check(history)).filter(|it| it.verdict() == Verdict::Invalid)
     }
 }
 
@@ -48,10 +48,8 @@ impl Checker for CorruptValues {
             .map(|number| of_operation(ledger.operation(number)))
             .chain(history.notes_of().map(|note| of_probe(&note)));
         let anomalies: Vec<_> = reports.by_ref().take(ANOMALIES_MAX).collect();
-        let verdict = if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid };
         let total = count(anomalies.len() + reports.count(), "corrupt value");
-        Finding::new(self.name(), verdict, format!("clients reported {total}"))
-            .with_anomalies(anomalies)
+        Finding::new(self.name(), format!("clients reported {total}")).with_anomalies(anomalies)
     }
 }
 
@@ -68,14 +66,13 @@ fn of_probe(note: &CorruptValue) -> Anomaly {
 
 fn anomaly(function: &str, key: Option<&str>, node: &str, error: &str) -> Anomaly {
     let report = error.trim_start_matches(CorruptValues::ERROR_PREFIX);
-    Anomaly {
-        name: AnomalyKind::CorruptValue.name().to_owned(),
-        key: key.map(str::to_owned),
-        witness: Vec::new(),
-        because: format!(
+    Anomaly::new(
+        AnomalyKind::CorruptValue,
+        key.map(str::to_owned),
+        Vec::new(),
+        format!(
             "The client reports that {node} answered `{function}` with data that no client can have \
              written: {report}"
         ),
-        cycle: Vec::new(),
-    }
+    )
 }

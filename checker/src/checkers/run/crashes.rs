@@ -8,7 +8,7 @@
 //! ```
 
 use crate::AnomalyKind;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::{Crash, RunNote as _};
@@ -31,7 +31,7 @@ impl Crashes {
 
     /// Returns when the crash happened that `anomaly` reports, in nanoseconds since the run began.
     pub fn time_of(history: &History, anomaly: &Anomaly) -> Option<u64> {
-        let crashes: Vec<_> = crashes(history).filter(|(_, it)| it.name == anomaly.name).collect();
+        let crashes: Vec<_> = crashes(history).filter(|(_, it)| it.kind == anomaly.kind).collect();
         // A stored anomaly may be worded by another release, which matters only if there is a choice.
         crashes.iter().find(|(_, it)| crashes.len() == 1 || it == anomaly).map(|(time, _)| *time)
     }
@@ -44,13 +44,11 @@ impl Checker for Crashes {
 
     fn check(&self, history: &History) -> Finding {
         let anomalies: Vec<Anomaly> = crashes(history).map(|(_, it)| it).collect();
-        let (verdict, summary) = match anomalies.len() {
-            0 => (Verdict::Valid, "no node exited unexpectedly".to_owned()),
-            crashed => {
-                (Verdict::Invalid, format!("{} exited unexpectedly", count(crashed, "node")))
-            }
+        let summary = match anomalies.len() {
+            0 => "no node exited unexpectedly".to_owned(),
+            crashed => format!("{} exited unexpectedly", count(crashed, "node")),
         };
-        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
+        Finding::new(self.name(), summary).with_anomalies(anomalies)
     }
 }
 
@@ -64,11 +62,5 @@ fn crashes(history: &History) -> impl Iterator<Item = (u64, Anomaly)> {
 
 fn anomaly(crash: &Crash, time: u64) -> Anomaly {
     let because = CrashCause::of(crash).explain(&crash.node, time);
-    Anomaly {
-        name: AnomalyKind::NodeCrash.name().to_owned(),
-        key: None,
-        witness: Vec::new(),
-        because,
-        cycle: Vec::new(),
-    }
+    Anomaly::new(AnomalyKind::NodeCrash, None, Vec::new(), because)
 }

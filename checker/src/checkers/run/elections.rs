@@ -8,7 +8,7 @@
 //! ```
 
 use crate::AnomalyKind;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::ElectionTimeout;
@@ -25,9 +25,8 @@ impl Checker for Elections {
 
     fn check(&self, history: &History) -> Finding {
         let anomalies: Vec<_> = history.notes_of().map(|note| anomaly(&note)).collect();
-        let verdict = if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid };
         let summary = format!("{} missed the deadline", count(anomalies.len(), "election"));
-        Finding::new(self.name(), verdict, summary).with_anomalies(anomalies)
+        Finding::new(self.name(), summary).with_anomalies(anomalies)
     }
 }
 
@@ -47,17 +46,16 @@ fn anomaly(note: &ElectionTimeout) -> Anomaly {
         )
     };
     let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
-    Anomaly {
-        name: name.to_owned(),
-        key: None,
-        witness: Vec::new(),
-        because: format!(
+    Anomaly::named(
+        name,
+        None,
+        Vec::new(),
+        format!(
             "A majority ({}) was running and connected, but {claims} for {}, from {} into the \
              run. That exceeds `must-elect-within`.",
             note.majority.join(", "),
             seconds(note.duration_ms),
             seconds(note.since_ms),
         ),
-        cycle: Vec::new(),
-    }
+    )
 }

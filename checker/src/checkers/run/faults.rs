@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fault::FaultWindow;
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::verdict::reason::{Reason, Undecided};
@@ -80,28 +80,28 @@ impl Checker for Faults {
             );
         }
         let sums = count(faults.len(), "fault");
-        let (verdict, summary) = match open.as_slice() {
-            [] if faults.is_empty() => (Verdict::Valid, "no faults were requested".to_owned()),
+        let summary = match open.as_slice() {
+            [] if faults.is_empty() => "no faults were requested".to_owned(),
             [] if off.is_empty() && idle == 0 => {
-                (Verdict::Valid, format!("{sums}: all took effect, left evidence and ended"))
+                format!("{sums}: all took effect, left evidence and ended")
             }
             [] => {
-                let told = [(off.len(), "cancelled"), (idle, "found no target")];
-                let rest = told.into_iter().filter(|(count, _)| *count > 0);
+                let others = [(off.len(), "cancelled"), (idle, "found no target")];
+                let rest = others.into_iter().filter(|(count, _)| *count > 0);
                 let rest: Vec<String> =
                     rest.map(|(count, what)| format!(", {count} {what}")).collect();
-                let bit = due.len();
-                (
-                    Verdict::Valid,
-                    format!("{sums}: {bit} took effect, left evidence and ended{}", rest.concat()),
+                format!(
+                    "{sums}: {} took effect, left evidence and ended{}",
+                    due.len(),
+                    rest.concat()
                 )
             }
             _ => {
                 let details: Vec<_> = open.iter().map(|it| it.detail.as_str()).collect();
-                (Verdict::Valid, format!("{sums}: {}", details.join("; ")))
+                format!("{sums}: {}", details.join("; "))
             }
         };
-        Finding::new(self.name(), verdict, summary).at_best_unknown(open.iter().map(|it| it.reason))
+        Finding::new(self.name(), summary).with_undecided(open)
     }
 }
 

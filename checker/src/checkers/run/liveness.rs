@@ -27,7 +27,7 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::Act;
 use crate::algorithms::service::{asked, last_heal};
 use crate::event::Function;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -100,19 +100,18 @@ impl Liveness {
         let cast = LabelledOperations::new([&told]);
         let label = cast.label(&told);
         let why = told.error.as_deref().map(|error| format!(" ({error})")).unwrap_or_default();
-        Anomaly {
-            name: AnomalyKind::NoProgressAfterHealing.name().to_owned(),
-            key: told.key.clone(),
-            witness: cast.witness(),
-            because: format!(
+        Anomaly::new(
+            AnomalyKind::NoProgressAfterHealing,
+            told.key.clone(),
+            cast.witness(),
+            format!(
                 "{} Then {label} began more than {} after the last fault had been healed, and got \
                  no answer{why}; and no later request was answered {by_whom}. However a healed \
                  system must answer: a contradiction.",
                 cast.introduction(),
                 ms(self.deadline),
             ),
-            cycle: Vec::new(),
-        }
+        )
     }
 }
 
@@ -152,19 +151,12 @@ impl Checker for Liveness {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary, anomalies) = match self.judge(history) {
-            Err(why) => {
-                let (verdict, summary) =
-                    why.preceded_by("nothing was checked: ").verdict_and_summary();
-                (verdict, summary, Vec::new())
+        let finding = match self.judge(history) {
+            Err(why) => Finding::unknown(self.name(), &why.preceded_by("nothing was checked: ")),
+            Ok((summary, anomalies)) => {
+                Finding::new(self.name(), summary).with_anomalies(anomalies)
             }
-            Ok((summary, anomalies)) if anomalies.is_empty() => {
-                (Verdict::Valid, summary, anomalies)
-            }
-            Ok((summary, anomalies)) => (Verdict::Invalid, summary, anomalies),
         };
-        Finding::new(self.name(), verdict, summary)
-            .in_keyspace(&self.keyspace)
-            .with_anomalies(anomalies)
+        finding.in_keyspace(&self.keyspace)
     }
 }

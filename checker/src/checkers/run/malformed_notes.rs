@@ -24,9 +24,8 @@ impl Checker for MalformedNotes {
     }
 
     fn check(&self, history: &History) -> Finding {
-        Self::find(history).unwrap_or_else(|| {
-            Finding::new(self.name(), Verdict::Valid, "no note is malformed".to_owned())
-        })
+        Self::find(history)
+            .unwrap_or_else(|| Finding::new(self.name(), "no note is malformed".to_owned()))
     }
 }
 
@@ -34,7 +33,7 @@ impl Finding {
     /// Makes a valid finding unknown if its checker has skipped a malformed note of this kind.
     pub(super) fn unless_malformed<N: RunNote>(self, history: &History) -> Finding {
         match first_error::<N>(history.nemesis()) {
-            Some(summary) if self.verdict == Verdict::Valid => {
+            Some(summary) if self.verdict() == Verdict::Valid => {
                 self.into_unknown(&Reason::MalformedNote.because(summary))
             }
             _ => self,

@@ -12,7 +12,7 @@
 //! If the replicas never came to rest, or this was not recorded, the run is `Unknown`. Other
 //! checkers report differences between replicas, but equal ones may be a coincidence.
 
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::notes::Quiesce;
 use crate::verdict::reason::Reason;
@@ -27,20 +27,19 @@ impl Checker for Quiescence {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary) = match history.notes_of().next_back() {
+        let result = match history.notes_of().next_back() {
             None => Reason::Interrupted.unknown("quiescence was not observed"),
-            Some(Quiesce { is_quiescent: true, compared: Some(false), .. }) => (
-                Verdict::Valid,
-                "every node was ready at the end; no replicas were compared".to_owned(),
-            ),
+            Some(Quiesce { is_quiescent: true, compared: Some(false), .. }) => {
+                Ok("every node was ready at the end; no replicas were compared".to_owned())
+            }
             Some(Quiesce { is_quiescent: true, .. }) => {
-                (Verdict::Valid, "the replicas were quiescent before they were read".to_owned())
+                Ok("the replicas were quiescent before they were read".to_owned())
             }
             Some(note) => {
                 let why = note.because.as_deref().unwrap_or("unknown why");
                 Reason::NotConverged.unknown(format!("the replicas did not converge: {why}"))
             }
         };
-        Finding::new(self.name(), verdict, summary).unless_malformed::<Quiesce>(history)
+        Finding::of(self.name(), result).unless_malformed::<Quiesce>(history)
     }
 }

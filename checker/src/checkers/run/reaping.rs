@@ -11,7 +11,7 @@
 //! If a suite asks for reaping and none happened, the run is `Unknown`. It is never a violation by
 //! the store.
 
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::Reaped;
@@ -27,12 +27,12 @@ impl Checker for Reaping {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary) = match reaped(history) {
+        let result = match reaped(history) {
             None => Reason::Interrupted.unknown("tombstone reaping was not observed"),
             Some(0) => Reason::NotExercised.unknown("no tombstone was reaped"),
-            Some(reaped) => (Verdict::Valid, format!("{} reaped", count(reaped, "tombstone"))),
+            Some(reaped) => Ok(format!("{} reaped", count(reaped, "tombstone"))),
         };
-        Finding::new(self.name(), verdict, summary)
+        Finding::of(self.name(), result)
     }
 }
 

@@ -17,7 +17,7 @@
 
 use super::starvation::stalled;
 use crate::AnomalyKind;
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::history::History;
 use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, StarvedDeadline, Unserved};
 use crate::verdict::reason::Reason;
@@ -49,17 +49,15 @@ impl Checker for Recovery {
             let summary = "the cluster did not recover, but a `command` may still be in effect";
             return Finding::unknown(self.name(), &Reason::FaultIncomplete.because(summary));
         }
-        let (verdict, summary) = match (rest, anomalies.is_empty()) {
+        let result = match (rest, anomalies.is_empty()) {
             (None, _) => Reason::Interrupted.unknown("recovery was not observed"),
             (_, true) if history.notes_of::<Probe>().any(|it| it.error.is_some()) => {
                 Reason::NotRecovered.unknown("not every workload was served after the last fault")
             }
-            (_, true) => (Verdict::Valid, "the cluster recovered after the last fault".into()),
-            (_, false) => {
-                (Verdict::Invalid, "the cluster did not recover after the last fault".into())
-            }
+            (_, true) => Ok("the cluster recovered after the last fault".into()),
+            (_, false) => Ok("the cluster did not recover after the last fault".into()),
         };
-        Finding::new(self.name(), verdict, summary)
+        Finding::of(self.name(), result)
             .with_anomalies(anomalies)
             .unless_malformed::<Quiesce>(history)
             .unless_malformed::<Probe>(history)
@@ -78,26 +76,22 @@ fn overload(history: &History) -> Option<String> {
 }
 
 fn after_crash_state(history: &History) -> Finding {
-    let finding =
-        |verdict, summary: &str| Finding::new(Recovery.name(), verdict, summary.to_owned());
+    let finding = |summary: &str| Finding::new(Recovery.name(), summary);
     match history.notes_of::<CrashRecovery>().find_map(|it| it.error) {
-        None if history.has_note::<CrashRecovery>() => {
-            finding(Verdict::Valid, "the server started and served")
-        }
+        None if history.has_note::<CrashRecovery>() => finding("the server started and served"),
         None => Finding::unknown(
             Recovery.name(),
             &Reason::Interrupted.because("the check of the crash state ended early"),
         ),
         Some(error) if history.notes_of::<CrashState>().any(|it| it.corrupted) => {
-            finding(Verdict::Valid, &format!("the corruption was detected: {error}"))
+            finding(&format!("the corruption was detected: {error}"))
         }
-        Some(error) => finding(Verdict::Invalid, &error).with_anomalies(vec![Anomaly {
-            name: AnomalyKind::FailedRecovery.name().to_owned(),
-            key: None,
-            witness: Vec::new(),
-            because: error,
-            cycle: Vec::new(),
-        }]),
+        Some(error) => finding(&error).with_anomalies(vec![Anomaly::new(
+            AnomalyKind::FailedRecovery,
+            None,
+            Vec::new(),
+            error,
+        )]),
     }
 }
 
@@ -106,23 +100,11 @@ fn restless(note: &Quiesce) -> Anomaly {
         "All faults were healed, and the recovery timeout had passed, but {}.",
         note.because.as_deref().unwrap_or("unknown")
     );
-    Anomaly {
-        name: AnomalyKind::ConvergenceTimeout.name().to_owned(),
-        key: None,
-        witness: Vec::new(),
-        because,
-        cycle: Vec::new(),
-    }
+    Anomaly::new(AnomalyKind::ConvergenceTimeout, None, Vec::new(), because)
 }
 
 fn unserved(Unserved { node, operation, key, error }: Unserved) -> Anomaly {
     let because =
         format!("The cluster was quiescent, but every {operation} through {node} failed: {error}");
-    Anomaly {
-        name: AnomalyKind::PostRecoveryOutage.name().to_owned(),
-        key: Some(key),
-        witness: Vec::new(),
-        because,
-        cycle: Vec::new(),
-    }
+    Anomaly::new(AnomalyKind::PostRecoveryOutage, Some(key), Vec::new(), because)
 }

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::{Scale, ScaleDecision};
@@ -39,12 +39,12 @@ impl Checker for Scaling {
                 *(if is_growth { &mut joined } else { &mut left }) += 1;
             }
         }
-        let (verdict, summary) = if joined + left == 0 {
+        let result = if joined + left == 0 {
             Reason::NotExercised.unknown("the cluster neither grew nor shrank")
         } else {
             let (joined, left) = (count(joined, "time"), count(left, "time"));
-            (Verdict::Valid, format!("the cluster grew {joined} and shrank {left}"))
+            Ok(format!("the cluster grew {joined} and shrank {left}"))
         };
-        Finding::new(self.name(), verdict, summary)
+        Finding::of(self.name(), result)
     }
 }

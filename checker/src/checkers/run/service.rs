@@ -10,7 +10,7 @@ use crate::algorithms::durability::Act;
 use crate::algorithms::service::{
     NO_TIMES, Outage, Recovery, Stretch, asked_by_load, last_heal, stretches,
 };
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::prose::{count, enumerate, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -36,16 +36,16 @@ impl Checker for Service {
     fn check(&self, history: &History) -> Finding {
         let asked = asked_by_load(history, &self.keyspace);
         let answered = asked.iter().filter(|act| act.is_ok()).count();
-        let (verdict, summary) = if answered == 0 {
+        let result = if answered == 0 {
             let asked = count(asked.len(), "operation");
             Reason::NothingSucceeded
                 .unknown(format!("nothing was measured: {asked} invoked, none answered"))
         } else if !history.has_times() {
             Reason::NoRealTime.unknown(format!("nothing was measured: {NO_TIMES}"))
         } else {
-            (Verdict::Valid, figures(history, &asked, answered))
+            Ok(figures(history, &asked, answered))
         };
-        Finding::new(self.name(), verdict, summary).in_keyspace(&self.keyspace)
+        Finding::of(self.name(), result).in_keyspace(&self.keyspace)
     }
 }
 

@@ -21,7 +21,7 @@
 
 use std::time::Duration;
 
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::notes::{Period, Starved};
 
@@ -61,7 +61,7 @@ impl Checker for Starvation {
                 )
             }
         };
-        Finding::new(self.name(), Verdict::Valid, summary)
+        Finding::new(self.name(), summary)
     }
 }
 

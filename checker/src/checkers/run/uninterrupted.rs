@@ -16,7 +16,7 @@ use std::time::Duration;
 use crate::AnomalyKind;
 use crate::algorithms::durability::Act;
 use crate::algorithms::service::{NO_TIMES, Outage, asked_by_load};
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding};
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -38,7 +38,7 @@ impl Uninterrupted {
         Uninterrupted { keyspace: keyspace.into(), limit }
     }
 
-    fn judge(&self, history: &History) -> (Verdict, String, Vec<Anomaly>) {
+    fn judge(&self, history: &History) -> Finding {
         let asked = asked_by_load(history, &self.keyspace);
         let longest = Outage::longest(&asked).filter(|_| history.has_times());
         let Some(outage) = longest else {
@@ -47,8 +47,7 @@ impl Uninterrupted {
             } else {
                 Reason::NoRealTime.because(NO_TIMES)
             };
-            let (verdict, summary) = why.preceded_by("nothing was checked: ").verdict_and_summary();
-            return (verdict, summary, Vec::new());
+            return Finding::unknown(self.name(), &why.preceded_by("nothing was checked: "));
         };
         let answered = asked.iter().filter(|act| act.is_ok()).count();
         let summary = format!(
@@ -57,12 +56,11 @@ impl Uninterrupted {
             ms(outage.length())
         );
         if outage.length() <= self.limit {
-            return (Verdict::Valid, summary, Vec::new());
+            return Finding::new(self.name(), summary);
         }
         if let Some(why) = starved(history) {
             let summary = format!("{summary}, while the machine was busy: {why}");
-            let (verdict, summary) = Reason::Starved.unknown(summary);
-            return (verdict, summary, Vec::new());
+            return Finding::unknown(self.name(), &Reason::Starved.because(summary));
         }
         let is_open = |act: &&Act<'_>| {
             let ended = act.entry.completed_at();
@@ -79,9 +77,8 @@ impl Uninterrupted {
             cast.label(&first),
             ms(self.limit),
         );
-        let (name, key) = (AnomalyKind::Outage.name().to_owned(), first.key.clone());
-        let anomaly = Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() };
-        (Verdict::Invalid, summary, vec![anomaly])
+        let anomaly = Anomaly::new(AnomalyKind::Outage, first.key.clone(), cast.witness(), because);
+        Finding::new(self.name(), summary).with_anomalies(vec![anomaly])
     }
 }
 
@@ -91,9 +88,6 @@ impl Checker for Uninterrupted {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let (verdict, summary, anomalies) = self.judge(history);
-        Finding::new(self.name(), verdict, summary)
-            .in_keyspace(&self.keyspace)
-            .with_anomalies(anomalies)
+        self.judge(history).in_keyspace(&self.keyspace)
     }
 }

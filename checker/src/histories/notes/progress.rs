@@ -5,6 +5,7 @@
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::RunNote;
+use crate::{Gap, Undecided};
 
 /// A phase begins.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -89,16 +90,9 @@ pub struct Limits {
     /// What the verdict does not cover. Reports list it.
     #[serde(rename = "not checked", skip_serializing_if = "Vec::is_empty")]
     pub not_checked: Vec<String>,
-    /// Why the run cannot be valid.
-    #[serde(
-        rename = "no evidence",
-        deserialize_with = "present",
-        skip_serializing_if = "Option::is_none"
-    )]
-    pub no_evidence: Option<String>,
-    /// The [name](crate::Reason::name) of the reason for `no_evidence`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
+    /// The symptoms and unmet demands, which keep the run from being valid.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub undecided: Vec<Undecided>,
     /// A keyspace whose client has no replica reads.
     #[serde(rename = "no local reads", skip_serializing_if = "Option::is_none")]
     pub no_local_reads: Option<String>,
@@ -110,6 +104,15 @@ pub struct Limits {
         skip_serializing_if = "Option::is_none"
     )]
     pub awaits_data: Option<Option<String>>,
+}
+
+impl From<Gap> for Limits {
+    fn from(gap: Gap) -> Limits {
+        match gap {
+            Gap::Undecided(why) => Limits { undecided: vec![why], ..Limits::default() },
+            Gap::Scope(what) => Limits { not_checked: vec![what], ..Limits::default() },
+        }
+    }
 }
 
 impl RunNote for Limits {

@@ -45,7 +45,7 @@ fn history(operations: &[&str]) -> History {
 
 fn summary(operations: &[&str]) -> String {
     let finding = lists().check(&history(operations));
-    format!("{}: {}", finding.verdict, finding.summary)
+    format!("{}: {}", finding.verdict(), finding.summary)
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn an_anomaly_has_the_recorded_operations_and_the_users_words() {
         "l:a push 2 ok [3,2]",
         "l:a push 1 ok [3,1]",
     ]));
-    assert_eq!(finding.verdict, Verdict::Invalid);
+    assert_eq!(finding.verdict(), Verdict::Invalid);
     assert!(finding.uses_custom_model());
     let [anomaly] = &finding.anomalies[..] else { panic!("{finding:?}") };
     assert_eq!(anomaly.key.as_deref(), Some("l:a"));
@@ -107,7 +107,7 @@ fn nothing_to_check_is_unknown() {
 #[test]
 fn a_spent_budget_is_unknown() {
     let checker = lists().within(Budget { configurations: 0, ..Budget::default() });
-    assert_eq!(checker.check(&history(&["l:a push 1 ok [1]"])).verdict, Verdict::Unknown);
+    assert_eq!(checker.check(&history(&["l:a push 1 ok [1]"])).verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn a_history_without_real_time_is_unknown() {
     let history = History::read(&b"w(7,1,0,12)\n"[..], &checker::Options::default()).unwrap();
     let checker =
         ModelChecker::new(None, List(Vec::new()), |_, _| Some(Push(1)), |_, _| Some(vec![1]));
-    assert_eq!(checker.check(&history).verdict, Verdict::Unknown);
+    assert_eq!(checker.check(&history).verdict(), Verdict::Unknown);
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub(crate) fn history(text: &str) -> History {
 /// Returns the names of the anomalies, or else the verdict.
 pub(super) fn outcome(findings: &[Finding]) -> String {
     let names: Vec<_> = findings.iter().flat_map(|it| &it.anomalies).map(|it| &*it.name).collect();
-    let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+    let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
     if names.is_empty() { verdict.to_string() } else { names.join(", ") }
 }
 
@@ -340,7 +340,7 @@ fn a_watch_with_an_initial_value_is_unknown() {
     let history =
         history("1 watch {:revision 1} > ok [[1 0]]").starting_with(&checker::Value::Int(0));
     assert_eq!(
-        Property::Watch.checker(&Terms::default()).check(&history).verdict,
+        Property::Watch.checker(&Terms::default()).check(&history).verdict(),
         Verdict::Unknown
     );
 }
@@ -444,7 +444,7 @@ fn a_linearizable_queue_can_give_its_values_to_dequeues_that_timed_out_earlier()
          1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil",
     );
     let terms = Terms { model: Some(checker::model::ModelName::FifoQueue), ..Terms::default() };
-    let verdict = |property: Property| property.checker(&terms).check(&history).verdict;
+    let verdict = |property: Property| property.checker(&terms).check(&history).verdict();
     assert_eq!(verdict(Property::Linearizability), Verdict::Valid);
     assert_eq!(verdict(Property::AtLeastOnce), Verdict::Unknown);
 }

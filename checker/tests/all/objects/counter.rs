@@ -211,7 +211,7 @@ fn correct_totals_satisfy_the_weaker_properties() {
             let ops = simulate::<Counter>(&mut World::new(seed, &allowed), 40);
             let finding =
                 property.checker(&Terms::default()).check(&parse(&to_edn::<Counter>(&ops)));
-            assert_eq!(finding.verdict, Verdict::Valid, "seed {seed}: {finding:#?}");
+            assert_eq!(finding.verdict(), Verdict::Valid, "seed {seed}: {finding:#?}");
         }
     }
 }
@@ -228,7 +228,7 @@ fn a_counter_that_is_too_hard_to_search_gets_a_verdict_that_names_its_property()
         let ops = simulate::<Counter>(&mut World::new(seed, ALLOWED), 100);
         let finding = check_without_search(&parse(&to_edn::<Counter>(&ops[..100])));
         assert_eq!(
-            (&*finding.checker, finding.verdict),
+            (&*finding.checker, finding.verdict()),
             ("counter", Verdict::Valid),
             "{finding:#?}"
         );
@@ -243,6 +243,10 @@ fn an_add_that_was_read_must_stay_even_without_a_search() {
         "0 add 2; 1 read nil > ok 2; 1 read nil > ok 0; 0 add > ok 2",
         "0 add 2; 1 read nil > ok 2; 1 read nil > ok 0; 0 add > ok 2; 0 add -1 > ok -1",
     ] {
-        assert_eq!(check_without_search(&super::history(text)).verdict, Verdict::Invalid, "{text}");
+        assert_eq!(
+            check_without_search(&super::history(text)).verdict(),
+            Verdict::Invalid,
+            "{text}"
+        );
     }
 }

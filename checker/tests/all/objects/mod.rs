@@ -55,14 +55,14 @@ impl<S: System> Spec<S> {
                 S::garble(&mut ops[garbled].call, &mut world);
             }
             let finding = self.check(&ops);
-            let is_accepted = finding.verdict != Verdict::Invalid;
+            let is_accepted = finding.verdict() != Verdict::Invalid;
             assert_eq!(
                 is_accepted,
                 (self.oracle)(&ops),
                 "{}",
                 Self::describe(seed, &ops, &finding)
             );
-            verdicts.push(finding.verdict);
+            verdicts.push(finding.verdict());
         }
         for wanted in [Verdict::Valid, Verdict::Invalid] {
             let count = verdicts.iter().filter(|verdict| **verdict == wanted).count();
@@ -76,12 +76,12 @@ impl<S: System> Spec<S> {
             let ops = simulate::<S>(&mut World::new(seed, self.allowed), 100);
             let finding = self.check(&ops);
             assert_ne!(
-                finding.verdict,
+                finding.verdict(),
                 Verdict::Invalid,
                 "{}",
                 Self::describe(seed, &ops, &finding)
             );
-            valid += usize::from(finding.verdict == Verdict::Valid);
+            valid += usize::from(finding.verdict() == Verdict::Valid);
         }
         assert!(valid >= test_size::scaled(900), "only {valid} correct histories are valid");
     }
@@ -91,7 +91,7 @@ impl<S: System> Spec<S> {
             let is_found = |seed| {
                 let mut world = World::new(seed, self.allowed);
                 (world.defect, world.trouble_rate) = (Some(defect), 0.08);
-                self.check(&simulate::<S>(&mut world, 100)).verdict == Verdict::Invalid
+                self.check(&simulate::<S>(&mut world, 100)).verdict() == Verdict::Invalid
             };
             assert!((0..20).any(is_found), "{} misses a system that {defect}", self.property);
         }

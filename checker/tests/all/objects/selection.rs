@@ -196,14 +196,14 @@ fn a_result_that_no_checker_reads_is_unknown_unless_it_is_ignored() {
             let history = history(&text.replace("RESULT", result));
             assert_eq!(outcome(&check(&history)), "unknown", "{text}");
             let finding = unchecked_results(&history, &[Property::Linearizability]);
-            assert_eq!(finding.unwrap().verdict, Verdict::Unknown);
+            assert_eq!(finding.unwrap().verdict(), Verdict::Unknown);
             assert_eq!(outcome(&check(&history.without_update_results())), "valid", "{text}");
         }
     }
     assert_cases(None, "", "stale read = 0 write 1 > ok {:revision 3}; 0 read nil > ok nil");
     let token = history("0 acquire nil > ok 5");
     assert_eq!(unchecked_results(&token, &[Property::Fencing]), None);
-    assert_eq!(unchecked_results(&token, &[Property::Leases]).unwrap().verdict, Verdict::Valid);
+    assert_eq!(unchecked_results(&token, &[Property::Leases]).unwrap().verdict(), Verdict::Valid);
 }
 
 #[test]

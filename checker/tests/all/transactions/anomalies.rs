@@ -61,7 +61,7 @@ fn each_anomaly_rules_out_its_level_and_no_weaker_one() {
             assert!(own.verdict == expected || !is_comparable || !is_weaker, "{name}: {own:?}");
         }
         assert_eq!(
-            judge(&history(twin), Level::STRICT_SERIALIZABLE).verdict,
+            judge(&history(twin), Level::STRICT_SERIALIZABLE).verdict(),
             Verdict::Valid,
             "{twin:?}"
         );
@@ -73,7 +73,7 @@ fn each_anomaly_rules_out_its_level_and_no_weaker_one() {
 #[test]
 fn a_level_that_allows_the_anomalies_is_valid_and_still_names_them() {
     let finding = judge(&history(&["rx ay1", "ry ax1"]), level("strong-snapshot-isolation"));
-    assert_eq!((finding.verdict, finding.anomalies.len()), (Verdict::Valid, 0));
+    assert_eq!((finding.verdict(), finding.anomalies.len()), (Verdict::Valid, 0));
     let named: Vec<_> = finding.levels.iter().filter_map(|it| it.anomaly.as_deref()).collect();
     assert_eq!(named, ["G2-item (write skew)"; 3]);
 }
@@ -149,7 +149,7 @@ fn transactions_between_two_of_a_process_are_left_out_of_the_witness() {
 fn many_readers_of_one_version_precede_all_later_writers_but_themselves() {
     let mut all = vec!["rx"; 6];
     all.extend(["ax1", "ax2", "ax3", "ax4", "ax5", "ax6 ay1", "rx ax7"]);
-    assert_eq!(judge(&history(&all), Level::STRICT_SERIALIZABLE).verdict, Verdict::Valid);
+    assert_eq!(judge(&history(&all), Level::STRICT_SERIALIZABLE).verdict(), Verdict::Valid);
     for (reader, name) in [("rx ry1", "G-single"), ("rx ry1 ax8", "lost update")] {
         all[3] = reader;
         assert_eq!(judge(&history(&all), level("snapshot-isolation")).anomalies[0].name, name);
@@ -172,18 +172,18 @@ fn what_reads_cannot_tell_apart_is_unknown_with_the_reason() {
         (&["info ax1", "fail ax2"], "no transaction was acknowledged"),
     ] {
         let finding = judge(&history(transactions), Level::STRICT_SERIALIZABLE);
-        assert_eq!(finding.verdict, Verdict::Unknown, "{transactions:?}");
+        assert_eq!(finding.verdict(), Verdict::Unknown, "{transactions:?}");
         assert!(finding.summary.contains(reason), "{}", finding.summary);
     }
     let elsewhere = history(&["az1", "az1", "rx ay1", "ry ax1"]);
-    assert_eq!(judge(&elsewhere, level("serializable")).verdict, Verdict::Invalid);
+    assert_eq!(judge(&elsewhere, level("serializable")).verdict(), Verdict::Invalid);
 }
 
 #[test]
 fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
     let unsure =
         Transactions::new(Keyspace::all(), level("serializable")).where_initial_is_unknown(true);
-    let verdict = |transactions| unsure.check(&history(transactions)).verdict;
+    let verdict = |transactions| unsure.check(&history(transactions)).verdict();
     assert_eq!([verdict(&["gx0 wx1"]), verdict(&["ax1", "rx01"])], [Verdict::Unknown; 2]);
     let impossible: [&[&str]; 4] =
         [&["gx0", "gx5"], &["gx0", "gx"], &["gx0 wx1", "gx0 wx2"], &["ax1", "rx10"]];
@@ -194,7 +194,7 @@ fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
     let once_empty = unsure.check(&history(&["gx0", "gx"]));
     assert_eq!(once_empty.anomalies[0].witness[0].line(), 1, "the value is garbage, not the nil");
     let given = history(&["gx0 wx1"]).starting_with(&Value::Int(0));
-    assert_eq!(judge(&given, level("serializable")).verdict, Verdict::Valid);
+    assert_eq!(judge(&given, level("serializable")).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn equal_keys_of_independent_databases_are_different() {
         };
         let history =
             edn(&(pair("[1 [[:append :x 1]]]") + &pair(&format!("[{second} [[:r :x nil]]]"))));
-        judge(&history, Level::STRICT_SERIALIZABLE).verdict
+        judge(&history, Level::STRICT_SERIALIZABLE).verdict()
     };
     assert_eq!([of(1), of(2)], [Verdict::Invalid, Verdict::Valid]);
 }
@@ -231,7 +231,7 @@ fn a_step_of_another_kind_leaves_all_unjudged() {
         "{:type :invoke :value [[:r 1 nil]]} {:type :ok :value [[:r 1 5]]} {:type :invoke :value [[:incr 1 5]]}",
     );
     let finding = judge(&history, Level::STRICT_SERIALIZABLE);
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
     assert!(
         finding.summary.contains("the txn of line 3 is not a list of steps"),
         "{}",
@@ -244,7 +244,7 @@ fn a_bank_whose_reads_agree_is_broken_if_it_began_with_another_total() {
     let history = edn(
         "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value {0 4, 1 5}}",
     );
-    let verdict = |total| Bank::new(Keyspace::all()).with_total(total).check(&history).verdict;
+    let verdict = |total| Bank::new(Keyspace::all()).with_total(total).check(&history).verdict();
     assert_eq!([verdict(9), verdict(10)], [Verdict::Valid, Verdict::Invalid]);
 }
 
@@ -266,7 +266,7 @@ fn a_bank_is_unknown_if_a_transfer_may_be_a_deposit() {
             "{{:process 0 :type :invoke :f :transfer :value {transfer}}} {{:process 0 :type :ok :f :transfer}}
              {{:process 0 :type :invoke :f :read}} {{:process 0 :type :ok :f :read :value {{0 4, 1 6}}}}"
         ));
-        Bank::new(Keyspace::all()).with_total(9).check(&history).verdict
+        Bank::new(Keyspace::all()).with_total(9).check(&history).verdict()
     };
     assert_eq!(verdict("{:to 1 :amount 1}"), Verdict::Unknown);
     assert_eq!(verdict("{:from 0 :to 1 :amount 1}"), Verdict::Invalid);
@@ -277,7 +277,7 @@ fn a_reply_that_leaves_out_a_write_accuses_nobody() {
     let history =
         edn("{:type :invoke :value [[:append 1 5] [:r 2 nil]]} {:type :ok :value [[:r 2 nil]]}
         {:type :invoke :value [[:r 1 nil]]} {:type :ok :value [[:r 1 [5]]]}");
-    assert_eq!(judge(&history, Level::STRICT_SERIALIZABLE).verdict, Verdict::Unknown);
+    assert_eq!(judge(&history, Level::STRICT_SERIALIZABLE).verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -328,7 +328,7 @@ fn a_plain_read_beside_transactions_is_never_passed_unchecked() {
         let history = History::parse(lines.join("\n").as_bytes()).unwrap();
         let checkers = checker::for_history(&history, &Terms::default());
         let promises = checkers.iter().filter(|it| it.name() != "activity");
-        Verdict::worst(promises.map(|it| it.check(&history).verdict))
+        Verdict::worst(promises.map(|it| it.check(&history).verdict()))
     };
     assert_eq!(verdict("t:x", "ok"), Verdict::Unknown);
     assert_eq!(verdict("t:x", "fail"), Verdict::Valid);

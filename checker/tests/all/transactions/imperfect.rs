@@ -12,7 +12,7 @@ use super::history;
 fn verdict(history: &History) -> Verdict {
     let promise = Property::Isolation(Level::STRICT_SERIALIZABLE);
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    let verdict = promise.checker(&terms).check(history).verdict;
+    let verdict = promise.checker(&terms).check(history).verdict();
     let mut certificate = promise.certificate(history, &terms).unwrap();
     assert_eq!(verify(history, &certificate), Ok(verdict), "{certificate:?}");
     let lines: Vec<usize> = history.operations().iter().map(Operation::line).collect();
@@ -143,6 +143,6 @@ fn a_late_read_of_zero_may_see_the_initial_state_if_real_time_does_not_count() {
     let history = history(&["wx1", "|", "gx1 wx0 wx2", "|", "gx0"]);
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
     let serializable = Property::Isolation(checker::Isolation::Serializable.into());
-    assert_eq!(serializable.checker(&terms).check(&history).verdict, Unknown);
+    assert_eq!(serializable.checker(&terms).check(&history).verdict(), Unknown);
     assert_eq!(verdict(&history), Invalid);
 }

@@ -65,9 +65,9 @@ fn a_database_is_proved_to_keep_its_level_and_found_to_break_the_next() {
 fn stale_reads_break_real_time_and_stay_serializable() {
     for plan in plans() {
         let history = History::from_events(events(Plan { lag: 40, ..plan })).unwrap();
-        assert_eq!(judge(&history, level("serializable")).verdict, Verdict::Valid, "{plan:?}");
+        assert_eq!(judge(&history, level("serializable")).verdict(), Verdict::Valid, "{plan:?}");
         assert_eq!(
-            judge(&history, level("strong-snapshot-isolation")).verdict,
+            judge(&history, level("strong-snapshot-isolation")).verdict(),
             Verdict::Invalid,
             "{plan:?}"
         );
@@ -80,7 +80,7 @@ fn old_snapshots_among_many_blind_writers_are_serializable() {
         Plan { data: Data::Registers, clients: 60, keys: 30, steps: (1, 4), ..Plan::default() };
     let history =
         History::from_events(events(Plan { writes_per_key: 1_000, lag: 300, ..plan })).unwrap();
-    assert_eq!(judge(&history, level("serializable")).verdict, Verdict::Valid);
+    assert_eq!(judge(&history, level("serializable")).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn without_time_to_search_lists_are_decided_and_registers_are_not() {
     let verdict = |data| {
         hurried
             .check(&History::from_events(events(Plan { data, ..Plan::default() })).unwrap())
-            .verdict
+            .verdict()
     };
     assert_eq!(
         [verdict(Data::Lists), verdict(Data::Registers)],

@@ -12,7 +12,7 @@ fn read(steps: &str) -> Result<History, HistoryError> {
 fn verdict(steps: &str, name: &str) -> Verdict {
     let (history, promise) = (read(steps).unwrap(), Property::Isolation(level(name)));
     let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    let verdict = promise.checker(&terms).check(&history).verdict;
+    let verdict = promise.checker(&terms).check(&history).verdict();
     assert_eq!(verify(&history, &promise.certificate(&history, &terms).unwrap()), Ok(verdict));
     verdict
 }

@@ -79,10 +79,10 @@ fn checker_verifier_and_oracle_agree_on_stores_with_partial_views() {
                 .filter(|it| it.level.order == own.level.order && it.verdict > expected);
             separated.extend(broken.map(|it| (own.level.isolation, it.level.isolation)));
         }
-        assert_eq!(certified(&history, wanted), finding.verdict, "{}", context());
+        assert_eq!(certified(&history, wanted), finding.verdict(), "{}", context());
         let lines: Vec<usize> = history.operations().iter().map(Operation::line).collect();
         let has_no_execution = verified(&history, wanted, invalid(&lines)).is_ok();
-        assert_eq!(has_no_execution, finding.verdict == Verdict::Invalid, "{}", context());
+        assert_eq!(has_no_execution, finding.verdict() == Verdict::Invalid, "{}", context());
         assert!(
             !finding.anomalies.iter().any(|it| it.because.contains("was tried")),
             "{}",
@@ -158,9 +158,9 @@ fn each_textbook_anomaly_rules_out_exactly_the_levels_that_forbid_it() {
 #[test]
 fn a_long_fork_is_found_among_many_lost_updates() {
     let mut all = vec!["gx wx1", "gx wx2", "gx wx3", "gx wx4", "gx wx5", "gx wx6", "wy1", "gx6 gy"];
-    assert_eq!(judge(&history(&all), level("prefix")).verdict, Verdict::Valid);
+    assert_eq!(judge(&history(&all), level("prefix")).verdict(), Verdict::Valid);
     all[4] = "gy1 gx wx5";
-    assert_eq!(judge(&history(&all), level("prefix")).verdict, Verdict::Invalid);
+    assert_eq!(judge(&history(&all), level("prefix")).verdict(), Verdict::Invalid);
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn verdict(script: &str) -> Verdict {
         }
     });
     let history = History::parse(lines.collect::<Vec<_>>().join("\n").as_bytes()).unwrap();
-    Pipelines::new("p").check(&history).verdict
+    Pipelines::new("p").check(&history).verdict()
 }
 
 #[test]

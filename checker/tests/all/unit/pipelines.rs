@@ -24,7 +24,7 @@ fn history(replies: &str, at_the_end: &str) -> History {
 
 #[test]
 fn each_reply_and_the_last_value_must_be_those_of_a_map() {
-    assert_eq!(judged("OK; 1; 1 nil; OK; 1", "3").verdict, Verdict::Valid);
+    assert_eq!(judged("OK; 1; 1 nil; OK; 1", "3").verdict(), Verdict::Valid);
     let overtaken = judged("OK; 1; 3 nil; OK; 1", "3");
     assert!(overtaken.anomalies[0].because.starts_with("Command 3, `MGET a b`, returned 3 nil"));
     assert_eq!(judged("OK; 1; 1 nil; OK; 1", "1").anomalies[0].name, "lost acknowledged write");
@@ -34,7 +34,7 @@ fn each_reply_and_the_last_value_must_be_those_of_a_map() {
 fn pipelines_are_judged_without_a_suite() {
     let verdict = |history: History| {
         let checkers = checker::for_history(&history, &checker::Terms::default());
-        Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict))
+        Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict()))
     };
     assert_eq!(verdict(half_reaped("SET a 1; DEL a", "OK; 1")), Verdict::Valid);
     assert_eq!(verdict(history("OK; 1; 3 nil; OK; 1", "3")), Verdict::Invalid);
@@ -58,7 +58,7 @@ fn half_reaped(commands: &str, replies: &str) -> History {
 fn a_tombstone_may_be_reaped_between_two_final_reads_only_after_a_delete() {
     let verdicts = |history: History| {
         [checker::Convergence::new("p").check(&history), Pipelines::new("p").check(&history)]
-            .map(|it| it.verdict)
+            .map(|it| it.verdict())
     };
     assert_eq!(verdicts(half_reaped("SET a 1; DEL a", "OK; 1")), [Verdict::Valid; 2]);
     assert_eq!(verdicts(half_reaped("DEL b a; GET a", "0; nil")), [Verdict::Valid; 2]);
@@ -68,7 +68,7 @@ fn a_tombstone_may_be_reaped_between_two_final_reads_only_after_a_delete() {
 
 #[test]
 fn a_surplus_reply_is_wrong() {
-    assert_eq!(judged("OK; 1; 1 nil; OK; 1; 1", "3").verdict, Verdict::Invalid);
+    assert_eq!(judged("OK; 1; 1 nil; OK; 1; 1", "3").verdict(), Verdict::Invalid);
 }
 
 #[test]
@@ -92,13 +92,14 @@ fn a_history_in_another_form_is_unknown_and_says_why() {
     ] {
         let text = [sound.clone(), lines(operation)].concat().join("\n");
         let history = History::parse(text.as_bytes()).unwrap();
-        let Finding { verdict, summary, .. } = Pipelines::new(Keyspace::all()).check(&history);
+        let finding = Pipelines::new(Keyspace::all()).check(&history);
+        let (verdict, summary) = (finding.verdict(), finding.summary);
         assert!(verdict == Verdict::Unknown && summary.contains(why), "{why}: {summary}");
     }
 }
 
 #[test]
 fn only_replies_before_an_error_are_judged() {
-    assert_eq!(judged("OK; 1", "3").verdict, Verdict::Unknown);
-    assert_eq!(judged("OK; 2", "3").verdict, Verdict::Invalid);
+    assert_eq!(judged("OK; 1", "3").verdict(), Verdict::Unknown);
+    assert_eq!(judged("OK; 2", "3").verdict(), Verdict::Invalid);
 }

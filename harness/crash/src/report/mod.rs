@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use askama::Template;
-use checker::{Finding, Reason, Undecided, Verdict};
+use checker::{Anomaly, Finding, Reason, Undecided, Verdict, WaiverSyntax};
 use results::known::{KnownFailure, KnownOutcome};
 use results::printable::{for_log, one_line};
 use results::{Style, write_report};
@@ -52,6 +52,7 @@ pub struct Report {
     /// Set when the report is written.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) known: Option<KnownOutcome>,
+    #[serde(serialize_with = "as_sentences")]
     pub(crate) unknown: BTreeSet<Undecided>,
     pub(crate) not_checked: BTreeSet<String>,
     /// By the shape of an operation or file.
@@ -74,6 +75,13 @@ impl std::fmt::Display for Count {
 pub(crate) struct Coverage {
     points: Count,
     states: Count,
+}
+
+fn as_sentences<S: serde::Serializer>(
+    gaps: &BTreeSet<Undecided>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(gaps.iter().map(ToString::to_string))
 }
 
 impl Report {
@@ -162,7 +170,8 @@ impl Report {
         text.extend(self.suggestion().map(|it| it + "\n"));
         text.extend(self.not_checked.iter().map(|it| style.wrap("Not checked: ", it)));
         text.extend(self.unknown.iter().map(|it| style.wrap("Unknown: ", &it.to_string())));
-        text += results::remedies_text(self.reasons(), style).trim_start();
+        text += results::gaps::remedies_text(&self.undecided(), WaiverSyntax::Option, style)
+            .trim_start();
         let remark = if self.conclusion() == self.verdict() {
             String::new()
         } else {
@@ -172,40 +181,34 @@ impl Report {
     }
 
     /// Returns why the conclusion is unknown, if it is.
-    fn reasons(&self) -> BTreeSet<Reason> {
+    pub(crate) fn undecided(&self) -> Vec<Undecided> {
         match self.conclusion() {
-            Verdict::Unknown if self.unknown.is_empty() => BTreeSet::from([Reason::NotExercised]),
-            Verdict::Unknown => self.unknown.iter().map(|it| it.reason).collect(),
-            Verdict::Valid | Verdict::Invalid => BTreeSet::new(),
+            Verdict::Unknown if self.unknown.is_empty() => {
+                vec![Reason::NotExercised.because("no state was checked")]
+            }
+            Verdict::Unknown => self.unknown.iter().cloned().collect(),
+            Verdict::Valid | Verdict::Invalid => Vec::new(),
         }
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let finding = |checker, verdict, summary| Finding {
-            checker,
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies: Vec::new(),
-            levels: Vec::new(),
-        };
-
         let summary =
             self.unknown.iter().fold(self.effort(), |text, why| format!("{text}. {}", why.detail));
         let summary = self
             .not_checked
             .iter()
             .fold(summary, |text, limit| format!("{text}. Not checked: {limit}"));
-        let coverage = finding("coverage".to_owned(), Verdict::Valid, summary);
-        let mut findings = vec![coverage.at_best_unknown(self.reasons())];
+        let mut findings = vec![Finding::new("coverage", summary).with_undecided(self.undecided())];
         for cause in &self.causes {
-            let text = cause.text(Style::PLAIN);
-            let (verdict, summary) = match cause.status {
-                Status::Violation => (Verdict::Invalid, text),
-                Status::Known | Status::Accepted => (Verdict::Valid, text),
-                Status::Unconfirmed => Reason::IncompleteRecording.unknown(text.trim_end()),
-            };
-            findings.push(finding(cause.heading(), verdict, summary));
+            let (heading, text) = (cause.heading(), cause.text(Style::PLAIN));
+            findings.push(match cause.status {
+                Status::Violation => Finding::new(&heading, &text)
+                    .with_anomalies(vec![Anomaly::named(heading, None, Vec::new(), text)]),
+                Status::Known | Status::Accepted => Finding::new(&heading, text),
+                Status::Unconfirmed => {
+                    Finding::of(&heading, Reason::IncompleteRecording.unknown(text.trim_end()))
+                }
+            });
         }
         findings
     }

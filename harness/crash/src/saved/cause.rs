@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::Result;
-use checker::{Anomaly, Finding, Undecided, Verdict};
+use checker::{Anomaly, Finding};
 use itertools::Itertools as _;
 use results::write_report;
 use serde::{Deserialize, Serialize};
@@ -72,27 +72,17 @@ impl SavedCause {
     /// Returns the finding on a check of the state.
     pub fn finding(&self, outcome: &Outcome) -> Finding {
         let summary = outcome.as_ref().map_or("the program has recovered", |it| &it.summary);
-        let (verdict, summary) = match outcome.as_ref().map(|it| it.kind) {
-            None | Some(SymptomKind::Detected) => (Verdict::Valid, summary.to_owned()),
-            Some(SymptomKind::Undecided) => Undecided::from_summary(summary).verdict_and_summary(),
-            Some(SymptomKind::Violation | SymptomKind::Timeout) => {
-                (Verdict::Invalid, summary.to_owned())
+        let finding = Finding::new("crash-consistency", summary);
+        match outcome.as_ref().map(|it| it.kind) {
+            None | Some(SymptomKind::Detected) => finding,
+            Some(SymptomKind::Undecided(reason)) => {
+                finding.with_undecided([reason.because(summary)])
             }
-        };
-        let anomaly = (verdict == Verdict::Invalid).then(|| Anomaly {
-            name: self.fields.heading.clone(),
-            key: None,
-            witness: Vec::new(),
-            because: summary.clone(),
-            cycle: Vec::new(),
-        });
-        Finding {
-            checker: "crash-consistency".to_owned(),
-            keyspace: None,
-            verdict,
-            summary,
-            anomalies: Vec::from_iter(anomaly),
-            levels: Vec::new(),
+            Some(SymptomKind::Violation | SymptomKind::Timeout) => {
+                let anomaly =
+                    Anomaly::named(&self.fields.heading, None, Vec::new(), summary.to_owned());
+                finding.with_anomalies(vec![anomaly])
+            }
         }
     }
 }

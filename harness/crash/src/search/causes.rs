@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::{Reason, Undecided};
+use checker::Reason;
 use results::shell_word;
 use sandbox::disk::recording::Snapshot;
 
@@ -121,7 +121,7 @@ impl Trial<'_> {
                 .is_none()
         {
             symptom.summary += ", but it passed when it ran alone. If checks share a file or are not deterministic, use --jobs 1";
-            symptom.set_undecided(Reason::UnreliableCheck);
+            symptom.kind = SymptomKind::Undecided(Reason::UnreliableCheck);
         }
         self.search.report().distinct_states += 1;
         Ok(outcome.filter(|it| self.is_violation(it)))
@@ -132,8 +132,10 @@ impl Trial<'_> {
         let mut report = self.search.report();
         match symptom.kind {
             SymptomKind::Detected => report.detected_corruptions += 1,
-            SymptomKind::Undecided if report.unknown.is_empty() => {
-                let why = Undecided::from_summary(&symptom.summary);
+            SymptomKind::Undecided(reason)
+                if report.unknown.iter().all(|it| it.reason != reason) =>
+            {
+                let why = reason.because(&symptom.summary);
                 report.unknown.insert(why.preceded_by("a state could not be decided: "));
             }
             _ => {}

@@ -156,7 +156,7 @@ fn passes(
     timeout: Option<Duration>,
 ) -> Result<bool> {
     let outcome = check_files(worker, files, run.check_at(point, Steps::All, timeout))?;
-    Ok(outcome.is_none_or(|symptom| symptom.kind == SymptomKind::Undecided))
+    Ok(outcome.is_none_or(|symptom| matches!(symptom.kind, SymptomKind::Undecided(_))))
 }
 
 /// Whether the lines between two points stand for one change: no files in between satisfy only the first of them.

@@ -22,7 +22,7 @@ pub(super) fn certify(
         print_error(&format!("warning: the certificate proves nothing about {promise}: {why}"));
     }
     let implied = checker::selection::implied_checker(history, promise, terms).map(|it| it.name());
-    let mut violations = findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+    let mut violations = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
     let is_violated =
         violations.any(|it| it.checker == promise.name() || implied == Some(&it.checker));
     anyhow::ensure!(
@@ -45,7 +45,7 @@ pub(super) fn verified(history: &History, path: &Path) -> Result<(Property, Verd
         && let Some(idle) = checker::selection::inactivity(history, &[certificate.property]).first()
     {
         print_error(&format!("warning: {}", idle.summary));
-        return Ok((certificate.property, idle.verdict));
+        return Ok((certificate.property, idle.verdict()));
     }
     Ok((certificate.property, verdict))
 }

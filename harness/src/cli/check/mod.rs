@@ -214,7 +214,7 @@ fn check_one<'a>(path: &'a Path, arguments: &CheckArguments) -> Result<HistoryRe
 }
 
 fn worst(findings: &[Finding]) -> Verdict {
-    Verdict::worst(findings.iter().map(|finding| finding.verdict))
+    Verdict::worst(findings.iter().map(|finding| finding.verdict()))
 }
 
 /// Returns an error if `--export` would overwrite a file that the history is read from.
@@ -379,6 +379,6 @@ pub(crate) fn is_invalid(
             &directory.history(),
             arguments.start().budget(),
         );
-        findings.iter().any(|finding| finding.verdict == Verdict::Invalid)
+        findings.iter().any(|finding| finding.verdict() == Verdict::Invalid)
     })
 }

@@ -112,9 +112,10 @@ fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
     for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
         say(style().wrap("        ", &anomaly.because).trim_end())?;
     }
-    for finding in outcome.findings.iter().filter(|it| it.verdict == Verdict::Unknown) {
-        say(&format!("Unknown {}: {}", finding.checker, finding.summary))?;
-        say(results::remedies_text(finding.reasons(), style()).trim())?;
+    for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
+        say(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
+        say(results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
+            .trim())?;
     }
     if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
         say(entries.trim_end())?;

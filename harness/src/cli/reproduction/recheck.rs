@@ -103,7 +103,7 @@ impl Reproduction {
 }
 
 fn is_violation(finding: &Finding) -> bool {
-    finding.verdict == Verdict::Invalid
+    finding.verdict() == Verdict::Invalid
 }
 
 fn is_same_check(one: &Finding, other: &Finding) -> bool {

@@ -34,7 +34,7 @@ impl Reproduction {
             }
             Kind::CrashState(Some(state)) => {
                 let finding = self.check_state(state, arguments.times)?;
-                say(&format!("Verdict {}", finding.verdict))?;
+                say(&format!("Verdict {}", finding.verdict()))?;
                 self.add_case(&[finding], reporter).map(exit_code)
             }
             Kind::Plan | Kind::Recording if arguments.exact.exact => {
@@ -57,7 +57,7 @@ impl Reproduction {
         reporter: &mut Reporter,
     ) -> Result<Verdict, Failure> {
         let (suite, _) = self.suite_and_seed()?;
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict));
+        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
         let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
         reporter.collect(findings, None, false);
@@ -101,7 +101,7 @@ fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     }
     let saved = cause.symptom().summary;
     if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
-        symptom.set_undecided(Reason::UnreliableCheck);
+        symptom.kind = crash::SymptomKind::Undecided(Reason::UnreliableCheck);
     }
     say(style().wrap("Before  ", &saved).trim_end())
 }

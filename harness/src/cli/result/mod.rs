@@ -12,7 +12,9 @@
 mod options;
 mod output;
 mod reporter;
+mod waive;
 
 pub(super) use self::options::{ResultOptions, record_wrong_usage};
 pub(super) use self::output::{Output, conclusion_code};
 pub(super) use self::reporter::Reporter;
+pub(super) use self::waive::WaiveOption;

@@ -80,7 +80,7 @@ fn judged(directory: &Path, mut run: ListedRun, files: &Files) -> ListedRun {
 fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
     run.anomalies = kinds(findings).into_iter().map(|kind| kind.anomaly).sorted().dedup().collect();
     if run.state == State::Judged(Verdict::Unknown) {
-        let open = findings.iter().filter(|finding| finding.verdict == Verdict::Unknown);
+        let open = findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown);
         let open = open.map(|finding| &finding.checker).unique().join(", ");
         run.notes.extend((!open.is_empty()).then(|| format!("undecided: {open}")));
     }

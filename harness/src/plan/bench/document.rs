@@ -193,6 +193,7 @@ impl Document {
             variables: std::collections::BTreeMap::new(),
             found_by: None,
             known_failures: Vec::new(),
+            waive: Vec::new(),
             bug: self.bug,
             cluster: self.cluster.clone(),
             workloads: Vec::new(),

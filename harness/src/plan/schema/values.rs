@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use checker::Reason;
 pub(crate) use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
@@ -58,6 +59,23 @@ schemas! { |generator|
     }
     HostOrCommand = {
         "anyOf": [generator.subschema_for::<HostName>(), generator.subschema_for::<Vec<String>>()],
+    }
+    Waiver = {
+        "type": "object",
+        "additionalProperties": false,
+        "required": ["gap", "reason"],
+        "properties": {
+            "gap": {
+                "description": "The name of the gap, as the report prints it.",
+                "enum": Reason::ALL.iter().filter(|it| it.can_be_waived()).collect::<Vec<_>>(),
+            },
+            "nodes": {
+                "description": "Limits the waiver to the gaps of these nodes.",
+                "type": "array",
+                "items": generator.subschema_for::<NodeName>(),
+            },
+            "reason": { "description": "Why the gap is acceptable.", "type": "string", "minLength": 1 },
+        },
     }
     TargetName = { "enum": ClusterSpec::target_names() }
 }

@@ -108,6 +108,10 @@ pub struct Suite {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Option<Vec<KnownFailure>>", !default)]
     pub known_failures: Vec<KnownFailure>,
+    /// Gaps that do not make the result unknown, each with the reason why it is acceptable.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Option<Vec<crate::plan::schema::values::Waiver>>", !default)]
+    pub waive: Vec<checker::Waiver>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<Bug>,

@@ -10,7 +10,7 @@
 use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
-use checker::notes::{Fault, FaultBegin, Limits, Phase, RunNote as _};
+use checker::notes::{Fault, FaultBegin, Phase, RunNote as _};
 use checker::{Budget, Checker as _, Event, History, Kind, Reason, Verdict};
 use results::RunDirectory;
 use results::batch::Scope;
@@ -138,13 +138,10 @@ fn failed_checks(plan: &Plan, history: &History) -> Vec<Check> {
     let mut findings = judge_run(plan, history, &Budget::default());
     findings.retain(|it| !it.reasons().contains(&Reason::NoWorkload));
     findings.push(fault_checker(plan).check(history));
-    let failed = findings.into_iter().filter(|it| it.verdict != Verdict::Valid);
+    let failed = findings.into_iter().filter(|it| it.verdict() != Verdict::Valid);
     let failed = failed.map(|it| Check {
-        verdict: it.verdict,
-        summary: format!("{}: {}.", it.checker, it.summary),
+        verdict: it.verdict(),
+        summary: format!("{}: {}.", it.checker, it.summary_with_reasons()),
     });
-    let gaps = history.notes_of::<Limits>().filter_map(|it| it.no_evidence);
-    failed
-        .chain(gaps.map(|gap| Check { verdict: Verdict::Unknown, summary: format!("{gap}.") }))
-        .collect()
+    failed.collect()
 }

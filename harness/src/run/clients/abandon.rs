@@ -80,9 +80,9 @@ impl Abandonment {
         for (load, state) in plan.suite.workloads.iter().zip(&self.0) {
             if load.abandon.is_some_and(|share| share > 0.0) && !state.has_abandoned.load(Relaxed) {
                 let keyspace = load.workload.keyspace();
-                recorder.not_checked(&format!(
+                recorder.gap(checker::Gap::scope(format!(
                     "{keyspace}: abandoned updates, because there were none"
-                ))?;
+                )))?;
             }
         }
         Ok(())

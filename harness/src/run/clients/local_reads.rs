@@ -27,8 +27,7 @@ pub(crate) fn unowned_answers(keyspace: &str, copies: usize, replicas: usize) ->
     Limits {
         no_local_reads: Some(keyspace.to_owned()),
         not_checked: vec![format!("{keyspace}: convergence, because its replicas are not known")],
-        no_evidence: Some(cause),
-        reason: Some(Reason::ReplicaCount.name().to_owned()),
+        undecided: vec![Reason::ReplicaCount.because(cause)],
         ..Limits::default()
     }
 }

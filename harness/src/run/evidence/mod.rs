@@ -18,7 +18,7 @@ pub(crate) mod workload_history;
 use std::collections::BTreeSet;
 
 use checker::notes::{CrashState, Limits};
-use checker::{Checker, Finding, History, Reason, Undecided, Verdict};
+use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
 use sandbox::network::fabric::CLIENTS;
 use workloads::{OperationKind, Protocol, WorkloadSpec};
@@ -33,19 +33,17 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
-    let recorded = history.notes_of::<Limits>().find_map(recorded_gap);
+    let recorded = recorded_gaps(history);
     if plan.suite.workloads.is_empty() {
-        let remark = recorded.as_ref().map(|it| format!("; {}", it.detail)).unwrap_or_default();
-        let summary = format!("no workload ran, so there is no history to check{remark}");
-        let idle = Finding::unknown("activity", &Reason::NoWorkload.because(summary));
-        return vec![idle.at_best_unknown(recorded.map(|it| it.reason))];
+        let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
+        return [Finding::unknown("activity", &idle)].into_iter().chain(recorded).collect();
     }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
+    findings.extend(recorded);
     let gaps = [
-        recorded,
         stray_key(plan, history).map(|it| Reason::StrayKey.because(it)),
         unreached_node(plan, history).map(|it| Reason::UnreachedNode.because(it)),
         missed_clients(plan, history).map(|it| Reason::FaultWithoutEffect.because(it)),
@@ -80,9 +78,15 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     checkers
 }
 
-fn recorded_gap(limits: Limits) -> Option<Undecided> {
-    let reason = limits.reason.as_deref().and_then(Reason::from_name);
-    Some(reason.unwrap_or(Reason::Unnamed).because(limits.no_evidence?))
+/// Returns a finding for each reason among the gaps that the run has recorded.
+fn recorded_gaps(history: &History) -> Vec<Finding> {
+    let gaps =
+        history.notes_of::<Limits>().flat_map(|it| it.undecided).sorted_by_key(|it| it.reason);
+    let finding = |gaps: Vec<Undecided>| {
+        let finding = Finding::new("activity", "").with_undecided(gaps);
+        Finding { summary: finding.undecided.iter().map(|it| &it.detail).join("; "), ..finding }
+    };
+    gaps.chunk_by(|it| it.reason).into_iter().map(|(_, gaps)| finding(gaps.collect())).collect()
 }
 
 fn of_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
@@ -96,15 +100,9 @@ fn of_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
     } else {
         missing.iter().map(|it| &it.detail).join("; ")
     };
-    let finding = Finding {
-        checker: "evidence".to_owned(),
-        keyspace: Some(workload.keyspace.clone()),
-        verdict: Verdict::Valid,
-        summary,
-        anomalies: Vec::new(),
-        levels: Vec::new(),
-    };
-    finding.at_best_unknown(missing.iter().map(|it| it.reason))
+    Finding::new("evidence", summary)
+        .in_keyspace(&workload.keyspace.as_str().into())
+        .with_undecided(missing)
 }
 
 /// Describes the evidence from before the first fault, or what is missing.

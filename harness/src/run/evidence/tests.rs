@@ -1,5 +1,6 @@
 //! Tests which histories have the evidence that Valid needs.
 
+use checker::Verdict;
 use serde_json::json;
 
 use super::*;
@@ -57,7 +58,7 @@ fn an_update_before_the_faults_and_service_after_them_are_enough() {
         "fetch increment [ rare ] fetch increment",
     ] {
         let finding = assess_steps(SUITE, steps);
-        assert_eq!(finding.verdict, Verdict::Valid, "{steps}: {}", finding.summary);
+        assert_eq!(finding.verdict(), Verdict::Valid, "{steps}: {}", finding.summary);
     }
 }
 
@@ -81,7 +82,8 @@ fn missing_evidence_is_named_with_the_error_of_the_server() {
         ),
         ("increment [ ] increment!", "no `increment` succeeded after"),
     ] {
-        let Finding { verdict, summary, .. } = assess_steps(SUITE, steps);
+        let finding = assess_steps(SUITE, steps);
+        let (verdict, summary) = (finding.verdict(), finding.summary);
         assert_eq!(verdict, Verdict::Unknown, "{steps}: {summary}");
         assert!(summary.contains(expected), "{steps}: {summary}");
     }
@@ -90,7 +92,7 @@ fn missing_evidence_is_named_with_the_error_of_the_server() {
 #[test]
 fn a_suite_can_waive_each_kind_of_evidence_separately() {
     let verdicts =
-        |suite: &str| ["[ ] write", "write [ ] write!"].map(|it| assess_steps(suite, it).verdict);
+        |suite: &str| ["[ ] write", "write [ ] write!"].map(|it| assess_steps(suite, it).verdict());
     let at_start_up = SUITE.replace("warm-up: 1s", "warm-up: 0s");
     assert_eq!(verdicts(&at_start_up), [Verdict::Valid, Verdict::Unknown]);
     let no_recovery = format!("{SUITE}expect-recovery: false\n");

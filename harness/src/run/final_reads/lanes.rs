@@ -302,7 +302,7 @@ mod tests {
         // copies is unknown.
         let history = History::from_events(events).unwrap();
         let judged = Convergence::new("register").check(&history);
-        assert_eq!(judged.verdict, Verdict::Unknown, "{}", judged.summary);
+        assert_eq!(judged.verdict(), Verdict::Unknown, "{}", judged.summary);
     }
 
     #[tokio::test]

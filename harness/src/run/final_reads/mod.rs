@@ -11,6 +11,7 @@ pub(crate) mod rule;
 pub(crate) mod shell;
 #[cfg(test)]
 mod simulation;
+pub(crate) mod unconfirmed;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -65,7 +66,10 @@ pub(crate) async fn read_final_state(
     let history = run.recorder.history()?;
     for workload in &run.clients.workloads {
         record_early_faults(run, &**workload, &history)?;
-        workload.not_checked(&history).iter().try_for_each(|it| run.recorder.not_checked(it))?;
+        workload
+            .not_checked(&history)
+            .iter()
+            .try_for_each(|it| run.recorder.gap(checker::Gap::scope(it)))?;
     }
     advise_on_local_reads(run, &history);
     record_refusals(run, &history, before.ledger().entries().len())?;
@@ -104,8 +108,9 @@ fn tcp_backoff(run: RunContext<'_>) -> Duration {
 fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
     for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
         let Unanswered { read: Unread { node, key }, cause } = first;
-        run.recorder
-            .not_checked(&format!("{count} final reads of {node}, such as {key}: {cause}"))?;
+        run.recorder.gap(checker::Gap::scope(format!(
+            "{count} final reads of {node}, such as {key}: {cause}"
+        )))?;
     }
     Ok(())
 }
@@ -141,14 +146,16 @@ fn record_refusals(run: RunContext<'_>, history: &History, start: usize) -> Resu
     unread.retain(|it| it.f == Function::ReadReplica);
     if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
         let keys = unread.len();
-        run.recorder.not_checked(&format!("the final state of {keys} keys: {error}"))?;
+        run.recorder
+            .gap(checker::Gap::scope(format!("the final state of {keys} keys: {error}")))?;
     }
     let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
     let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
     for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
         let [node, key, error] =
             [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
-        run.recorder.not_checked(&format!("the final state of {key} on {node}: {error}"))?;
+        run.recorder
+            .gap(checker::Gap::scope(format!("the final state of {key} on {node}: {error}")))?;
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::notes::{Limits, RunNote};
-use checker::{History, Reason};
+use checker::{Gap, History};
 
 use crate::run::history::recorder::Recorder;
 
@@ -15,29 +15,15 @@ impl Recorder {
         Ok(self.record(&mut note.to_event(0))?)
     }
 
-    /// Records something that the verdict does not cover. Reports list it.
-    pub(crate) fn not_checked(&self, what: &str) -> Result<()> {
-        self.note(&Limits { not_checked: vec![what.to_owned()], ..Limits::default() })
-    }
-
-    /// Records why the run cannot be valid.
-    pub(crate) fn lacks_evidence(&self, reason: Reason, detail: &str) -> Result<()> {
-        self.note(&lack_of_evidence(reason, detail))
+    /// Records a gap. A symptom or an unmet demand makes the run unknown, unless the suite waives it.
+    pub(crate) fn gap(&self, gap: impl Into<Gap>) -> Result<()> {
+        self.note(&Limits::from(gap.into()))
     }
 
     /// Returns the history so far. *Requires* that no worker runs.
     pub(crate) fn history(&self) -> Result<History> {
         self.flush()?;
         read_history(self.path())
-    }
-}
-
-/// Returns the note that says why a run cannot be valid.
-pub(crate) fn lack_of_evidence(reason: Reason, detail: &str) -> Limits {
-    Limits {
-        no_evidence: Some(detail.to_owned()),
-        reason: Some(reason.name().to_owned()),
-        ..Limits::default()
     }
 }
 

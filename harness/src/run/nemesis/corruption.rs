@@ -36,9 +36,9 @@ impl Nemesis {
                 .find(|it| it.fault.act.has(Tag::KeepsCorruption) && it.started.contains(&node))
             {
                 Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
-                None => self.recorder.not_checked(&format!(
+                None => self.recorder.gap(checker::Gap::scope(format!(
                     "whether an earlier file corruption is why {node} {outcome}"
-                ))?,
+                )))?,
             }
             if is_restarted {
                 cluster.restart(&[node]).await?;

@@ -58,14 +58,14 @@ impl Probes<'_, '_> {
         }
         if let Some(outage) = self.past.partial_outage() {
             let gap = format!("whether all of the cluster recovered: {outage}");
-            self.run.recorder.not_checked(&gap)?;
+            self.run.recorder.gap(checker::Gap::scope(&gap))?;
         }
         let suite = &self.run.plan.suite;
         if suite.cluster.supports(Capability::ReplicaReads) {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
             let gap = "whether every node serves clients again: only the primary does";
-            self.run.recorder.not_checked(gap)
+            self.run.recorder.gap(checker::Gap::scope(gap))
         } else {
             Ok(())
         }
@@ -99,9 +99,9 @@ impl Probes<'_, '_> {
                 }
                 if let Some(error) = refusal.error.as_ref().filter(|_| !must_serve) {
                     may_be_follower = true;
-                    self.run.recorder.not_checked(&format!(
+                    self.run.recorder.gap(checker::Gap::scope(format!(
                         "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
-                    ))?;
+                    )))?;
                 } else if (refusal.error.is_some() || matches!(request, Request::Function(_)))
                     && let Outcome::Refused(refusal @ Refusal { error: Some(_), .. }) =
                         self.retry(node, request).await?

@@ -34,8 +34,9 @@ pub(crate) fn record(
     });
     let messages = unevaluated.map(|(message, _)| format!("{message:?}")).join(", ");
     if !messages.is_empty() {
-        recorder
-            .not_checked(&format!("assertions that were never evaluated as true: {messages}"))?;
+        recorder.gap(checker::Gap::scope(format!(
+            "assertions that were never evaluated as true: {messages}"
+        )))?;
     }
     let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })

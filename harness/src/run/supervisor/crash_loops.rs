@@ -76,10 +76,10 @@ impl StabilityWatch {
         let node = &supervisor.cluster.nodes()[&crash.node];
         let mut exits = node.supervision.tolerated.iter().filter(|it| it.time > self.start);
         if node.launch.may_be_job && exits.all(|it| it.status.code == Some(0)) {
-            return supervisor.run.recorder.lacks_evidence(Reason::NodeKeepsExiting, &format!(
+            return supervisor.run.recorder.gap(Reason::NodeKeepsExiting.because(format!(
                 "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
                 crash.node
-            ));
+            )));
         }
         let mut peers = supervisor.cluster.probes();
         peers.retain(|name, _| {
@@ -89,9 +89,9 @@ impl StabilityWatch {
         });
         match catch_up::lag(&catch_up::ask(&peers).await) {
             None => supervisor.nemesis.record_crash(crash),
-            Some(why) => supervisor.run.recorder.lacks_evidence(
-                Reason::NodeKeepsExiting,
-                &format!("{} keeps exiting, perhaps because {why}", crash.node),
+            Some(why) => supervisor.run.recorder.gap(
+                Reason::NodeKeepsExiting
+                    .because(format!("{} keeps exiting, perhaps because {why}", crash.node)),
             ),
         }
     }
@@ -128,14 +128,14 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
     for (name, node) in supervisor.cluster.nodes() {
         let exits = &node.supervision.tolerated;
         if exits.iter().any(|it| !it.is_during_test) {
-            supervisor.run.recorder.not_checked(&format!(
+            supervisor.run.recorder.gap(checker::Gap::scope(format!(
                 "why {name} exited during start-up, before its restart policy brought it up"
-            ))?;
+            )))?;
         }
         if exits.iter().any(|it| it.is_during_test) {
-            supervisor.run.recorder.not_checked(&format!(
+            supervisor.run.recorder.gap(checker::Gap::scope(format!(
                 "why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"
-            ))?;
+            )))?;
         }
     }
     Ok(())

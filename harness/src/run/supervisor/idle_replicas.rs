@@ -23,9 +23,9 @@ pub(crate) fn record(supervisor: &mut Supervisor<'_>) -> Result<()> {
         if let Ok(instance) = cluster.local_instance(&name)
             && instance.is_idle_replica()?
         {
-            run.recorder.not_checked(&format!(
+            run.recorder.gap(checker::Gap::scope(format!(
                 "the replica {name}, which got no traffic; its callers may keep the first address that they resolve"
-            ))?;
+            )))?;
         }
     }
     Ok(())

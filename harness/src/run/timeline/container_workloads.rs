@@ -128,7 +128,7 @@ impl ContainerWorkloads {
         let gaps = || self.gaps.union(&lost);
         let Some(first) = gaps().next() else { return Ok(()) };
         let details = itertools::join(gaps().map(|it| &it.detail), ". ");
-        supervisor.run.recorder.lacks_evidence(first.reason, &details)
+        supervisor.run.recorder.gap(first.reason.because(&details))
     }
 
     /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
@@ -162,13 +162,13 @@ impl ContainerWorkloads {
                     .values()
                     .any(|all| all.iter().any(|(_, it)| !it.is_coverage && it.passes > 0))
             {
-                run.recorder.not_checked(&format!(
+                run.recorder.gap(checker::Gap::scope(format!(
                     "what {name} checks at its end: it was still running after `seconds`"
-                ))?;
+                )))?;
             } else {
-                run.recorder.lacks_evidence(Reason::CommandUnfinished, &format!(
+                run.recorder.gap(Reason::CommandUnfinished.because(format!(
                     "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
-                ))?;
+                )))?;
             }
         }
         supervisor.record_crashes()

@@ -135,7 +135,7 @@ pub(crate) async fn run_timeline(
     open.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
     machine.record(delays.finish().await?, recorder)?;
     if let Some(gap) = load.gap(plan, machine.period(), recorder) {
-        recorder.not_checked(&gap)?;
+        recorder.gap(checker::Gap::scope(&gap))?;
     }
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
@@ -171,9 +171,9 @@ impl<'r> Work<'_, 'r> {
         let mut watch = StabilityWatch::start();
         while !watch.is_over(self.supervisor).await? {
             if self.run.recorder.tally().invoked >= operations_max {
-                return self.run.recorder.not_checked(
+                return self.run.recorder.gap(checker::Gap::scope(
                     "whether restarted nodes stay up under load: give the clients a `rate`",
-                );
+                ));
             }
             sleep(GLANCE).await;
             self.poll().await?;

@@ -113,12 +113,11 @@ impl Work<'_, '_> {
                 .any(|it| !self.supervisor.members_by_placement(it).1.is_empty());
         let gap = format!("the clients stopped before any {what} succeeded again");
         if has_timed_out && !may_miss_leader {
-            self.run.recorder.lacks_evidence(
-                Reason::NotRecovered,
-                &format!("`timeouts.recovery` ran out, and {gap}"),
+            self.run.recorder.gap(
+                Reason::NotRecovered.because(format!("`timeouts.recovery` ran out, and {gap}")),
             )
         } else {
-            self.run.recorder.not_checked(&format!("traffic after the recovery: {gap}"))
+            self.run.recorder.gap(checker::Gap::scope(format!("traffic after the recovery: {gap}")))
         }
     }
 }

@@ -96,8 +96,8 @@ pub(crate) fn record_early_faults(
     if required.iter().all(|kind| past.before_faults(kind).any(Attempt::succeeded)) {
         return Ok(());
     }
-    run.recorder.not_checked(&format!(
+    run.recorder.gap(checker::Gap::scope(format!(
         "{}: whether the first fault loses data, because it came before any acknowledged update",
         past.keyspace
-    ))
+    )))
 }

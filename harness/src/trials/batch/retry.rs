@@ -20,7 +20,7 @@ pub(super) fn is_transient(
         Reason::Starved | Reason::FinalReadsCutShort => had_light_load,
         _ => false,
     };
-    Verdict::worst(findings.iter().map(|it| it.verdict)) == Verdict::Unknown
+    Verdict::worst(findings.iter().map(|it| it.verdict())) == Verdict::Unknown
         && findings.iter().flat_map(Finding::reasons).all(is_not_the_server)
 }
 
@@ -43,7 +43,16 @@ mod tests {
         };
         assert_eq!(retried(false), "fault-not-scheduled fault-without-effect");
         assert_eq!(retried(true), retried(false) + " final-reads-cut-short starved");
-        assert!(!is_transient(&[Finding { verdict: Verdict::Invalid, ..idle }], &[], true));
+        assert!(!is_transient(
+            &[idle.with_anomalies(vec![checker::Anomaly::named(
+                "a",
+                None,
+                Vec::new(),
+                String::new()
+            )])],
+            &[],
+            true
+        ));
     }
 
     #[test]

@@ -154,7 +154,7 @@ pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> R
 }
 
 fn broken(findings: &[Finding]) -> BTreeSet<PropertyName> {
-    let broken = findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
+    let broken = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
     let named = broken.map(|finding| match &finding.keyspace {
         Some(keyspace) => format!("{} ({keyspace})", finding.checker),
         None => finding.checker.clone(),

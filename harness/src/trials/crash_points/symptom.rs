@@ -1,7 +1,7 @@
 //! Sums up the findings on a crash state in one line, by which the search groups its failures.
 
 use checker::notes::{Crash, CrashRecovery};
-use checker::{Assertions, Checker as _, Crashes, Finding, History, Recovery, Undecided, Verdict};
+use checker::{Assertions, Checker as _, Crashes, Finding, History, Recovery, Verdict};
 use crash::{Symptom, SymptomKind};
 use itertools::Itertools as _;
 use results::printable::one_line;
@@ -37,12 +37,10 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
 
 /// Returns the symptom of the first unknown finding.
 pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
-    let finding = findings.iter().find(|it| it.verdict == Verdict::Unknown)?;
-    let why = Undecided::from_summary(&finding.summary);
-    let detail = one_line(&format!("{}: {}", finding.checker, why.detail), SUMMARY_CHARS);
-    let summary = why.reason.because(detail).to_string();
+    let finding = findings.iter().find(|it| it.verdict() == Verdict::Unknown)?;
+    let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
     Some(Symptom {
-        kind: SymptomKind::Undecided,
+        kind: SymptomKind::Undecided(finding.undecided.first()?.reason),
         summary,
         detail: String::new(),
         is_wrong_data: false,
@@ -54,7 +52,7 @@ pub(super) fn describe_crash(crash: &Crash) -> String {
 }
 
 fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
-    findings.iter().filter(|it| it.verdict == Verdict::Invalid)
+    findings.iter().filter(|it| it.verdict() == Verdict::Invalid)
 }
 
 fn is_about_server(finding: &Finding) -> bool {

@@ -62,7 +62,9 @@ impl Server {
         let stop = result.err().map(anyhow::Error::downcast).transpose()?;
         let outcome = self.conclude(stop.as_ref(), prefix)?;
         // Without its updates, a check need not give each checker enough to decide.
-        Ok(outcome.filter(|it| it.kind != SymptomKind::Undecided || matches!(steps, Steps::All)))
+        Ok(outcome.filter(|it| {
+            !matches!(it.kind, SymptomKind::Undecided(_)) || matches!(steps, Steps::All)
+        }))
     }
 
     /// Records how the check has ended, and returns what the history then shows.

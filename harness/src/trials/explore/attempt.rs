@@ -43,7 +43,7 @@ impl Attempt {
         let unlisted = outcome.unlisted();
         let symptoms =
             BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
-        let open = unlisted.iter().filter(|it| it.verdict != Verdict::Valid);
+        let open = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
         let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);

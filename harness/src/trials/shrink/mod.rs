@@ -338,17 +338,12 @@ mod tests {
 
     #[test]
     fn a_new_crash_is_shrunk_before_a_known_one() {
-        let crash = |because: &&str| Anomaly {
-            name: "crash".into(),
-            key: None,
-            witness: Vec::new(),
-            because: (*because).into(),
-            cycle: Vec::new(),
-        };
+        let crash = |because: &&str| Anomaly::named("crash", None, Vec::new(), (*because).into());
         let finding = |causes: &[&str]| Finding {
             checker: "crashes".into(),
             keyspace: None,
-            verdict: checker::Verdict::Invalid,
+            undecided: Vec::new(),
+            waived: Vec::new(),
             summary: String::new(),
             anomalies: causes.iter().map(crash).collect(),
             levels: Vec::new(),

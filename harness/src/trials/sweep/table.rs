@@ -175,6 +175,7 @@ fn add_cell<'g>(
         variables: BTreeMap::new(),
         found_by: None,
         known_failures: Vec::new(),
+        waive: Vec::new(),
         bug: None,
         cluster: row.cluster.clone(),
         workloads: row.workloads.clone(),

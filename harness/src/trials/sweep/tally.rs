@@ -86,7 +86,7 @@ impl<'c> Tally<'c> {
     /// Describes the outcome of a run for a line of progress. Weak configurations are there to show anomalies, so
     /// only a violation that theory rules out is called invalid.
     pub(super) fn describe(&self, outcome: &Outcome) -> String {
-        let violated = outcome.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+        let violated = outcome.findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
         let (ruled_out, possible): (Vec<_>, Vec<_>) = violated.partition(|it| {
             let keyspace = it.keyspace.as_deref().unwrap_or_default();
             self.expected(keyspace, &it.checker) == Some(Expected::Holds)
@@ -137,7 +137,7 @@ fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
 
 /// Whether a finding is shown as a property. Those about the whole run are shown only if they are violations.
 fn is_property(finding: &Finding) -> bool {
-    finding.verdict == Verdict::Invalid
+    finding.verdict() == Verdict::Invalid
         || finding.keyspace.is_some() && !PRECONDITIONS.contains(&finding.checker.as_str())
 }
 
@@ -160,11 +160,11 @@ impl Run {
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let findings =
             self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it));
-        Verdict::worst(findings.map(|finding| finding.verdict))
+        Verdict::worst(findings.map(|finding| finding.verdict()))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.about(Some(keyspace)).map(|finding| finding.verdict));
+        let verdict = Verdict::worst(self.about(Some(keyspace)).map(|finding| finding.verdict()));
         (verdict, self.about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
     }
 }
@@ -179,13 +179,10 @@ pub(super) mod tests {
 
     /// Returns the outcome of a run of four seconds with these verdicts.
     pub(in crate::trials::sweep) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
-        let finding = |&(checker, verdict): &(&str, Verdict)| Finding {
-            checker: checker.to_owned(),
-            keyspace: (!["faults", CRASHES].contains(&checker)).then(|| "register".to_owned()),
-            verdict,
-            summary: String::new(),
-            anomalies: Vec::new(),
-            levels: Vec::new(),
+        let finding = |&(checker, verdict): &(&str, Verdict)| {
+            let keyspace = (!["faults", CRASHES].contains(&checker)).then_some("register");
+            let finding = serde_json::json!({ "checker": checker, "keyspace": keyspace, "verdict": verdict, "summary": "" });
+            serde_json::from_value::<Finding>(finding).unwrap()
         };
         Outcome {
             symptoms: Vec::new(),

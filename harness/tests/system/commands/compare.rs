@@ -28,9 +28,9 @@ fn runs(home: &Path, times: u32, factor: f64, verdict: &str) -> PathBuf {
             latency.count = 10_000;
             latency.p99 = (latency.p99 as f64 * factor * (1.0 + f64::from(number) / 100.0)) as u64;
         }
-        let mut findings: Vec<checker::Finding> =
+        let mut findings: serde_json::Value =
             serde_json::from_slice(&read("findings.json")).unwrap();
-        findings[0].verdict = serde_json::from_value(verdict.into()).unwrap();
+        findings[0]["verdict"] = verdict.into();
         std::fs::write(run.join("summary.json"), serde_json::to_vec(&summary).unwrap()).unwrap();
         std::fs::write(run.join("findings.json"), serde_json::to_vec(&findings).unwrap()).unwrap();
     }

@@ -207,7 +207,7 @@ fn no_end_that_a_fault_brought_about_passes_for_a_crash() {
     assert!(matches!(code, Some(0 | 2)) && !output.contains("node crash"), "{output}");
     assert!(workspace.history("brief").faults().iter().any(|it| it.took_effect), "{output}");
     assert_eq!(
-        checker::Crashes.check(&workspace.history("brief")).verdict,
+        checker::Crashes.check(&workspace.history("brief")).verdict(),
         checker::Verdict::Valid
     );
 }

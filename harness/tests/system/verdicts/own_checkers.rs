@@ -116,7 +116,7 @@ fn a_loss_in_an_interrupted_drain_is_unknown_for_a_checker_that_awaits_messages(
         let suite = Suite::parse("suite.yaml", &mailbox_suite(awaits).to_string()).unwrap();
         let (plan, history) = (Plan::resolve(suite, 1), History::parse(lines.as_bytes()).unwrap());
         let findings = harness::run::judge::judge_run(&plan, &history, &Budget::default());
-        findings.iter().find(|finding| finding.checker == "assertions").unwrap().verdict
+        findings.iter().find(|finding| finding.checker == "assertions").unwrap().verdict()
     };
     let (interrupted, _) = DRAIN.rsplit_once('\n').unwrap();
     assert_eq!(verdict(true, interrupted), Verdict::Unknown);

@@ -68,9 +68,10 @@ impl World {
     pub(crate) fn check_consensus(&self) -> Vec<String> {
         let finding = Linearizability::register("register").check(&self.consensus_history());
         let reasons: Vec<_> = finding.anomalies.iter().map(|it| &it.because).collect();
-        let violation = format!("consensus: {}: {} {reasons:?}", finding.verdict, finding.summary);
+        let violation =
+            format!("consensus: {}: {} {reasons:?}", finding.verdict(), finding.summary);
         let mut violations =
-            Vec::from_iter((finding.verdict != Verdict::Valid).then_some(violation));
+            Vec::from_iter((finding.verdict() != Verdict::Valid).then_some(violation));
         for (index, (_, applied)) in &self.consensus.operations {
             let began_ms = self.clients.operations[*index].began / MS;
             let found = applied.as_ref().and_then(|it| it.before.as_ref());

@@ -62,6 +62,6 @@ fn convergence_needs_an_individual_answer_of_each_node() {
         let history =
             History::parse(events.map(|it| it.to_string()).join("\n").as_bytes()).unwrap();
         let checker = Convergence::new("k").with_replicas(Protocol::RedisCluster.replicas(2));
-        assert_eq!(checker.check(&history).verdict, expected, "{version}, {error}");
+        assert_eq!(checker.check(&history).verdict(), expected, "{version}, {error}");
     }
 }

@@ -46,7 +46,7 @@ impl Witness<'_> {
         let witness = Witness { table, labelled: LabelledOperations::new(operations) };
         let (reason, cycle) = tell(&witness);
         let because = format!("{} {reason}", witness.labelled.introduction());
-        Anomaly { name, key: None, witness: witness.labelled.witness(), because, cycle }
+        Anomaly { cycle, ..Anomaly::named(name, None, witness.labelled.witness(), because) }
     }
 
     fn label(&self, txn: Txn) -> &str {

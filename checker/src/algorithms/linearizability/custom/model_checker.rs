@@ -164,11 +164,10 @@ fn to_anomaly(counterexample: &Counterexample, ledger: &Ledger, numbers: &[u32])
     };
     let definitions: Vec<String> = witness.iter().zip(&counterexample.rows).map(define).collect();
     let explanation = counterexample.explanation.join(" ");
-    Anomaly {
-        name: AnomalyKind::NotLinearizable.name().to_owned(),
-        key: witness.first().and_then(|operation| operation.key.clone()),
-        because: format!("Let {}. {explanation}", enumerate(&definitions)),
+    Anomaly::new(
+        AnomalyKind::NotLinearizable,
+        witness.first().and_then(|operation| operation.key.clone()),
         witness,
-        cycle: Vec::new(),
-    }
+        format!("Let {}. {explanation}", enumerate(&definitions)),
+    )
 }

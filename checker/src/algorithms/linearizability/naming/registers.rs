@@ -176,7 +176,7 @@ impl OverwrittenRead<'_> {
             value.unwrap_or_default(),
         );
         let (name, key) = (self.name().to_owned(), reader.key.clone());
-        Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
+        Anomaly::named(name, key, cast.witness(), because)
     }
 
     fn name(&self) -> &'static str {

@@ -95,13 +95,12 @@ impl Violation {
             self.numbers.iter().map(|number| (*number, ledger.operation(*number))).collect();
         let cast = LabelledOperations::new(members.iter().map(|(_, operation)| operation));
         let telling = Telling { members: &members, cast: &cast };
-        Anomaly {
-            name: self.name(ledger).to_owned(),
-            key: members.first().and_then(|(_, operation)| operation.key.clone()),
-            witness: cast.witness(),
-            because: format!("{} Then {}", cast.introduction(), telling.because(&self.proof)),
-            cycle: Vec::new(),
-        }
+        Anomaly::named(
+            self.name(ledger),
+            members.first().and_then(|(_, operation)| operation.key.clone()),
+            cast.witness(),
+            format!("{} Then {}", cast.introduction(), telling.because(&self.proof)),
+        )
     }
 }
 

@@ -73,7 +73,8 @@ impl<'r, 'l> Blame<'r, 'l> {
             && self.is_new(circle.0[0], &[SessionGuarantee::WritesFollowReads])
         {
             let name = SessionGuarantee::WritesFollowReads.name();
-            self.push(Anomaly { name: name.to_owned(), ..cyclic_co(self.registers, circle) });
+            let Anomaly { key, witness, because, .. } = cyclic_co(self.registers, circle);
+            self.push(Anomaly::named(name, key, witness, because));
         }
     }
 

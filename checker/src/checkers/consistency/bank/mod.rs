@@ -213,11 +213,10 @@ fn anomaly(
     let reads: Vec<_> = reads.iter().map(|read| ledger.operation(read.entry)).collect();
     let cast = LabelledOperations::new(&reads);
     let labels: Vec<&str> = reads.iter().map(|read| cast.label(read)).collect();
-    Anomaly {
-        name: name.to_owned(),
-        key: reads[0].key.clone(),
-        witness: cast.witness(),
-        because: format!("{} {}", cast.introduction(), tell(&labels)),
-        cycle: Vec::new(),
-    }
+    Anomaly::named(
+        name,
+        reads[0].key.clone(),
+        cast.witness(),
+        format!("{} {}", cast.introduction(), tell(&labels)),
+    )
 }

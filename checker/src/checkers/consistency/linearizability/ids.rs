@@ -53,6 +53,6 @@ impl Key<'_> {
             pair[0].reply().map(shorten).unwrap_or_default(),
         );
         let (name, key) = (AnomalyKind::DuplicateId.name().to_owned(), pair[0].key.clone());
-        Anomaly { name, key, witness: cast.witness(), because, cycle: Vec::new() }
+        Anomaly::named(name, key, cast.witness(), because)
     }
 }

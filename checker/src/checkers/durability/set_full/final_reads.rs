@@ -53,17 +53,16 @@ fn explain(element: &Element<'_>, read: &Act<'_>, more: usize) -> Option<Anomaly
     let labelled = LabelledOperations::new(add.iter().chain([&known, &missed]));
     let late = labelled.label(&missed);
     let value = read.value(element.value);
-    Some(Anomaly {
-        name: LOST.to_owned(),
-        key: missed.key.clone(),
-        witness: labelled.witness(),
-        because: format!(
+    Some(Anomaly::named(
+        LOST,
+        missed.key.clone(),
+        labelled.witness(),
+        format!(
             "{} Then {value} was known before {late} began, because {}. However the final read {late} \
              misses {value}, after the cluster has had its time to converge: it is lost.{}",
             labelled.introduction(),
             labelled.before(&known, &missed),
             others(more, "lost")
         ),
-        cycle: Vec::new(),
-    })
+    ))
 }

@@ -75,7 +75,7 @@ impl Checker for SetFull {
     }
 
     fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(LOST)
+        finding.has_only(AnomalyKind::LostElement)
     }
 
     fn obligations(&self, history: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
@@ -244,17 +244,16 @@ fn missed(element: &Element<'_>, more: usize, is_lost: bool) -> Option<Anomaly> 
         (false, _) => format!("However {late} misses {value}, {} later", ms(element.stale_for())),
     };
     let fate = if is_lost { "lost" } else { "stale" };
-    Some(Anomaly {
-        name: if is_lost { LOST } else { AnomalyKind::StaleRead.name() }.to_owned(),
-        key: missed.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Some(Anomaly::named(
+        if is_lost { LOST } else { AnomalyKind::StaleRead.name() },
+        missed.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {value} was known before {late} began, because {since}. {end}: a contradiction.{}",
             cast.introduction(),
             others(more, fate)
         ),
-        cycle: Vec::new(),
-    })
+    ))
 }
 
 fn doubled(element: &Element<'_>, more: usize) -> Option<Anomaly> {
@@ -262,19 +261,18 @@ fn doubled(element: &Element<'_>, more: usize) -> Option<Anomaly> {
         element.first_add.into_iter().chain(element.doubled).map(|act| act.operation()).collect();
     let read = told.last()?;
     let cast = LabelledOperations::new(&told);
-    Some(Anomaly {
-        name: AnomalyKind::DuplicatedElement.name().to_owned(),
-        key: read.key.clone(),
-        witness: cast.witness(),
-        because: format!(
+    Some(Anomaly::new(
+        AnomalyKind::DuplicatedElement,
+        read.key.clone(),
+        cast.witness(),
+        format!(
             "{} Then {} lists {} more than once. However a set holds an element once: a contradiction.{}",
             cast.introduction(),
             cast.label(read),
             element.doubled?.value(element.value),
             others(more, "duplicated"),
         ),
-        cycle: Vec::new(),
-    })
+    ))
 }
 
 /// The number of elements for each fate, over all keys, and how long the stable ones took to become

@@ -219,11 +219,5 @@ fn explain(ledger: &Ledger, counter: &Counter<'_>, stuck: &Stuck<i128>) -> Anoma
         counter.show(stuck.state),
     );
     let key = nearest[0].key.clone();
-    Anomaly {
-        name: AnomalyKind::NotLinearizable.name().to_owned(),
-        key,
-        witness: labelled.witness(),
-        because,
-        cycle: Vec::new(),
-    }
+    Anomaly::new(AnomalyKind::NotLinearizable, key, labelled.witness(), because)
 }

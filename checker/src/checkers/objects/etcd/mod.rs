@@ -16,7 +16,7 @@ mod violation;
 
 use self::index::Index;
 use self::replay::Stop;
-use crate::finding::{Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding};
 use crate::histories::etcd::{EtcdReport, Operation};
 use crate::histories::prose::{abbreviate, count, grouped, ms};
 use crate::history::History;
@@ -34,15 +34,14 @@ impl Checker for EtcdModel {
     fn check(&self, history: &History) -> Finding {
         let report = history.etcd_report().expect("this checker is selected only for etcd reports");
         let requests = count(report.operations.len(), "request");
-        let finding =
-            |verdict, text: &str| Finding::new(self.name(), verdict, format!("{requests}: {text}"));
+        let finding = |text: &str| Finding::new(self.name(), format!("{requests}: {text}"));
         match check_report(report, &self.0) {
-            Ok(summary) => finding(Verdict::Valid, &summary),
+            Ok(summary) => finding(&summary),
             Err(Stop::Unknown(why)) => {
                 Finding::unknown(self.name(), &why.preceded_by(&format!("{requests}: ")))
             }
             Err(Stop::Invalid(violation)) => {
-                finding(Verdict::Invalid, violation.name).with_anomalies(vec![violation.anomaly()])
+                finding(violation.name).with_anomalies(vec![violation.anomaly()])
             }
         }
     }

@@ -45,13 +45,7 @@ impl<'r> Violation<'r> {
             labelled.label(&operations[0]),
             self.claim
         );
-        Anomaly {
-            name: self.name.to_owned(),
-            key: self.key.map(str::to_owned),
-            witness: labelled.witness(),
-            because,
-            cycle: Vec::new(),
-        }
+        Anomaly::named(self.name, self.key.map(str::to_owned), labelled.witness(), because)
     }
 }
 

@@ -46,7 +46,7 @@ impl Checker for Log {
     }
 
     fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(LOST)
+        finding.has_only(crate::AnomalyKind::LostRecord)
     }
 
     fn check(&self, history: &History) -> Finding {
@@ -68,7 +68,7 @@ impl Checker for Log {
             report.finish_key(&log.name, log.sends.len() + log.polls.len(), decided);
         }
         let finding = report.finding(self.name(), &self.keyspace, "valid");
-        if finding.verdict == Verdict::Valid && reads.is_empty() {
+        if finding.verdict() == Verdict::Valid && reads.is_empty() {
             let why = "nothing was checked: no poll returned a record";
             return finding.into_unknown(&Reason::NothingSucceeded.because(why));
         }

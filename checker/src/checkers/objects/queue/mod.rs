@@ -35,7 +35,7 @@ impl Checker for Drained {
     }
 
     fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(LOST)
+        finding.has_only(AnomalyKind::LostElement)
     }
 
     fn check(&self, history: &History) -> Finding {

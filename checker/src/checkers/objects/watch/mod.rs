@@ -71,7 +71,8 @@ impl Checker for Watches {
             report.finish_key(name, key.operations, decided);
         }
         let finding = report.finding(self.name(), &self.0, "valid");
-        if finding.verdict == Verdict::Valid && store.keys.values().all(|key| key.events.is_empty())
+        if finding.verdict() == Verdict::Valid
+            && store.keys.values().all(|key| key.events.is_empty())
         {
             let why = "nothing was checked: no watch received an event";
             return finding.into_unknown(&Reason::NothingSucceeded.because(why));

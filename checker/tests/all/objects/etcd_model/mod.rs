@@ -50,7 +50,7 @@ fn the_replay_agrees_with_the_oracle() {
         let is_legal = !final_states(&ops, &step).is_empty();
         let expected = if is_legal { Verdict::Valid } else { Verdict::Invalid };
         let finding = check_model(&report(&ops));
-        assert_eq!(finding.verdict, expected, "seed {seed}: {finding:#?}\n{}", report(&ops));
+        assert_eq!(finding.verdict(), expected, "seed {seed}: {finding:#?}\n{}", report(&ops));
     }
 }
 
@@ -67,7 +67,7 @@ fn a_correct_server_is_valid_with_and_without_watches() {
         for finding in
             checker::check_all(&history, &checker::for_history(&history, &Terms::default()))
         {
-            assert_eq!(finding.verdict, Verdict::Valid, "seed {seed}: {finding:#?}\n{report}");
+            assert_eq!(finding.verdict(), Verdict::Valid, "seed {seed}: {finding:#?}\n{report}");
         }
     }
 }
@@ -78,7 +78,7 @@ fn each_defect_is_found_without_watches() {
         let is_found = |seed| {
             let mut world = World::new(seed, ALLOWED);
             world.defect = Some(defect);
-            check_model(&report(&simulate::<Etcd>(&mut world, 100))).verdict == Verdict::Invalid
+            check_model(&report(&simulate::<Etcd>(&mut world, 100))).verdict() == Verdict::Invalid
         };
         assert!((0..3).any(is_found), "a server that {defect} is not found");
     }

@@ -88,8 +88,8 @@ impl Script {
         lines.sort_by_key(|(at, _)| *at);
         let text: String = lines.into_iter().map(|(_, line)| line).collect();
         let finding = judge.check(&History::parse(text.as_bytes()).unwrap());
-        let names = finding.anomalies.into_iter().map(|anomaly| anomaly.name).collect();
-        (finding.verdict, finding.summary, names)
+        let names = finding.anomalies.iter().map(|anomaly| anomaly.name.clone()).collect();
+        (finding.verdict(), finding.summary, names)
     }
 
     fn majority(&self) -> (Verdict, String, Vec<String>) {

@@ -117,7 +117,7 @@ fn a_malformed_note_that_a_verdict_depends_on_is_named_in_an_unknown_finding() {
         "unserved [1]",
     ] {
         let finding = finding(&history(&[note]), "notes").expect(note);
-        assert_eq!(finding.verdict, Verdict::Unknown);
+        assert_eq!(finding.verdict(), Verdict::Unknown);
         assert!(finding.summary.contains(note.split(' ').next().unwrap()), "{}", finding.summary);
     }
     assert_eq!(finding(&history(&["leaders {}", "of-a-later-release {}"]), "notes"), None);
@@ -134,7 +134,7 @@ fn a_single_checker_is_not_valid_with_a_malformed_note_of_its_own() {
     ];
     for (checker, note, verdict) in cases {
         let history = history(&[r#"quiesce {"quiescent":true}"#, note]);
-        assert_eq!(checker.check(&history).verdict, verdict, "{note}");
+        assert_eq!(checker.check(&history).verdict(), verdict, "{note}");
     }
 }
 
@@ -149,7 +149,7 @@ fn the_notes_of_a_crash_state_require_recovery_unless_it_is_corrupted() {
         (&[r#"crash-state {"corrupted":true}"#, failed], Verdict::Valid),
         (&[r#"crash-state {"corrupted":"no"}"#, failed], Verdict::Invalid),
     ] {
-        assert_eq!(finding(&history(notes), "recovery").unwrap().verdict, verdict, "{notes:?}");
+        assert_eq!(finding(&history(notes), "recovery").unwrap().verdict(), verdict, "{notes:?}");
     }
 }
 

@@ -7,7 +7,7 @@ fn judged(value: &str) -> (Verdict, String) {
         "{{\"time\":1,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"quiesce\",\"value\":{value}}}"
     );
     let finding = Quiescence.check(&History::parse(line.as_bytes()).unwrap());
-    (finding.verdict, finding.summary)
+    (finding.verdict(), finding.summary)
 }
 
 #[test]
@@ -25,5 +25,5 @@ fn only_replicas_that_were_seen_at_rest_are_believed() {
 #[test]
 fn silence_is_not_rest() {
     let finding = Quiescence.check(&History::parse(&b""[..]).unwrap());
-    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
 }

@@ -7,7 +7,7 @@ fn judged(value: &str) -> (Verdict, String) {
         "{{\"time\":1,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"reaped\",\"value\":{value}}}"
     );
     let finding = Reaping.check(&History::parse(line.as_bytes()).unwrap());
-    (finding.verdict, finding.summary)
+    (finding.verdict(), finding.summary)
 }
 
 #[test]
@@ -21,5 +21,5 @@ fn a_tombstone_reaped_anywhere_is_evidence_and_none_is_not() {
 
 #[test]
 fn silence_is_no_evidence() {
-    assert_eq!(Reaping.check(&History::default()).verdict, Verdict::Unknown);
+    assert_eq!(Reaping.check(&History::default()).verdict(), Verdict::Unknown);
 }

@@ -10,7 +10,7 @@ fn told(value: &str) -> String {
         "{{\"time\":1,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"starved\",\"value\":{value}}}"
     );
     let finding = Starvation.check(&History::parse(line.as_bytes()).unwrap());
-    assert_eq!(finding.verdict, Verdict::Valid, "starvation is no violation by the store");
+    assert_eq!(finding.verdict(), Verdict::Valid, "starvation is no violation by the store");
     finding.summary
 }
 

@@ -61,7 +61,7 @@ impl Misses {
         misses.lacks_data |= subject.awaiting(note.reads).any(|checker| {
             let finding = checker.check(cx.history);
             // An early crash state is often too short to decide, and no wait changes that.
-            let is_missing = match finding.verdict {
+            let is_missing = match finding.verdict() {
                 Verdict::Valid => false,
                 Verdict::Unknown if cx.is_crash_state() => {
                     finding.reasons().contains(&Reason::FinalReadsCutShort)

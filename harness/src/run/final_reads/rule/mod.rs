@@ -37,7 +37,6 @@ use self::stage::Stage;
 pub(crate) use self::subject::{Subject, has_own_obligations};
 use crate::plan::targets::{Capability, IsolatedRead};
 use crate::plan::{Plan, configuration};
-use crate::run::history::notes::lack_of_evidence;
 
 const STAGES: &[RoundKind] = &[
     RoundKind::Local,
@@ -230,14 +229,18 @@ impl<'p> Rule<'p> {
                 || cx.is_crash_state() && !it.subject.has_ordinary_reads
         });
         let unanswered: Vec<_> = needed.filter_map(Stage::gap).cloned().collect();
-        let unobserved =
-            |gap: &Gap| lack_of_evidence(Reason::UnansweredFinalReads, &gap.describe());
+        let unobserved = |gap: &Gap| {
+            Limits::from(checker::Gap::from(Reason::UnansweredFinalReads.because(gap.describe())))
+        };
         notes.extend(unanswered.iter().map(|it| unobserved(it).to_event(0)));
         let mut isolated =
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());
         if isolated.any(|it| it.has_pending_keys() && it.gap().is_none()) {
             let reason = "the isolated reads ended before a difference between copies was due";
-            notes.push(lack_of_evidence(Reason::FinalReadsCutShort, reason).to_event(0));
+            notes.push(
+                Limits::from(checker::Gap::from(Reason::FinalReadsCutShort.because(reason)))
+                    .to_event(0),
+            );
         }
         let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
         for Stage { subject, .. } in drains().filter(|it| it.lacks_data() && cx.expects_recovery())
@@ -343,6 +346,6 @@ fn starvation_notes(cx: &Context<'_>, stages: &[Stage<'_>]) -> Vec<Event> {
         "the machine left the nodes too little time to converge before the final reads ended";
     vec![
         cx.deadlines.starvation_note(end).to_event(0),
-        lack_of_evidence(Reason::FinalReadsCutShort, reason).to_event(0),
+        Limits::from(checker::Gap::from(Reason::FinalReadsCutShort.because(reason))).to_event(0),
     ]
 }

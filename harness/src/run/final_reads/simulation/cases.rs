@@ -182,7 +182,7 @@ fn no_later_read_clears_a_miss_that_was_due_even_without_the_plan() {
     assert_eq!((last.node.as_deref(), last.reply()), (Some("n3"), Some(&Value::Int(1))));
     let checkers = checker::for_history(&outcome.history, &Terms::default());
     let findings = checker::check_all(&outcome.history, &checkers);
-    let invalid = findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+    let invalid = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
     assert_eq!(invalid.map(|it| &it.checker).collect::<Vec<_>>(), EVENTUAL);
 }
 

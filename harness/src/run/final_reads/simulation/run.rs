@@ -136,13 +136,13 @@ impl Scenario {
 
 impl Outcome {
     pub(super) fn verdict(&self) -> Verdict {
-        Verdict::worst(self.findings.iter().map(|it| it.verdict))
+        Verdict::worst(self.findings.iter().map(|it| it.verdict()))
     }
 
     /// Returns the findings that are not valid, one on each line.
     pub(super) fn describe(&self) -> String {
-        let findings = self.findings.iter().filter(|it| it.verdict != Verdict::Valid);
-        findings.map(|it| format!("{} {}: {}", it.checker, it.verdict, it.summary)).join("\n")
+        let findings = self.findings.iter().filter(|it| it.verdict() != Verdict::Valid);
+        findings.map(|it| format!("{} {}: {}", it.checker, it.verdict(), it.summary)).join("\n")
     }
 }
 

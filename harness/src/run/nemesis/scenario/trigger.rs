@@ -96,7 +96,7 @@ impl Listener {
                 if is_late && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
-                    cx.nemesis.recorder.not_checked(&gap)?;
+                    cx.nemesis.recorder.gap(checker::Gap::scope(&gap))?;
                 }
                 is_late || remaining == 0
             }

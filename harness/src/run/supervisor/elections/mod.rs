@@ -101,19 +101,18 @@ impl ElectionWatch {
         self.record_remaining()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
-            None => self.recorder.not_checked(
+            None => self.recorder.gap(checker::Gap::scope(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
+            )),
+            Some(_) if self.led_groups.is_empty() => self.recorder.gap(
+                Reason::LeaderNotObserved
+                    .because("no node ever passed the target's `leader` check"),
             ),
-            Some(_) if self.led_groups.is_empty() => self.recorder.lacks_evidence(
-                Reason::LeaderNotObserved,
-                "no node ever passed the target's `leader` check",
-            ),
-            Some(_) if is_undecided => self.recorder.lacks_evidence(
-                Reason::LeaderNotObserved,
+            Some(_) if is_undecided => self.recorder.gap(Reason::LeaderNotObserved.because(
                 "the run ended without a single leader, but the nodes or their `leader` check \
                  were too slow to decide `must-elect-within`",
-            ),
+            )),
             Some(_) => Ok(()),
         }
     }
@@ -130,20 +129,19 @@ impl ElectionWatch {
         let duration = suspicion.confirmed_at - suspicion.since;
         if !self.is_overdue(suspicion) {
             if self.deadline.is_some_and(|it| suspicion.may_exceed(it)) {
-                self.recorder.lacks_evidence(
-                    Reason::LeaderNotObserved,
+                self.recorder.gap(Reason::LeaderNotObserved.because(
                     "an election may have missed `must-elect-within`, but the machine was too \
                      busy or the `leader` check did not answer",
-                )?;
+                ))?;
             }
             return Ok(());
         }
         if self.deadline.is_none() {
-            return self.recorder.not_checked(&format!(
+            return self.recorder.gap(checker::Gap::scope(format!(
                 "two leaders: {} each claimed to lead for {duration:.0?} while they were \
                  connected. `must-elect-within` makes that a violation",
                 suspicion.rivals.join(" and ")
-            ));
+            )));
         }
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let mut note = ElectionTimeout::default();

@@ -72,7 +72,7 @@ impl<'s> Controller<'s> {
                 }
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
-                    supervisor.run.recorder.lacks_evidence(Reason::CommandUnfinished, &reason)?;
+                    supervisor.run.recorder.gap(Reason::CommandUnfinished.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);
                 self.scenario.finish(&mut supervisor.cluster, &mut supervisor.nemesis).await?;

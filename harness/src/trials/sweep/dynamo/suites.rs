@@ -183,6 +183,7 @@ impl Experiments<'_> {
             swarm: false,
             found_by: None,
             known_failures: Vec::new(),
+            waive: Vec::new(),
             explore_workloads: Vec::new(),
             ..suite
         })

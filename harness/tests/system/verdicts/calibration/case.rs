@@ -100,5 +100,5 @@ impl Case {
 fn has_violation(here: &Workspace, name: &str, checker: &str) -> bool {
     let findings = here.read(&format!("{name}/calibration/latest/findings.json"));
     let findings: Vec<Finding> = serde_json::from_str(&findings).unwrap();
-    findings.iter().any(|it| it.checker == checker && it.verdict == Verdict::Invalid)
+    findings.iter().any(|it| it.checker == checker && it.verdict() == Verdict::Invalid)
 }

@@ -1,0 +1,7 @@
+//! The reasons of benchmarks and their comparisons.
+
+macro_rules! with_benchmarks {
+    ($($earlier:tt)*) => { reasons! { $($earlier)* "Benchmarks" {
+
+    } } };
+}

@@ -1,0 +1,151 @@
+//! The reasons of runs.
+
+macro_rules! with_runs {
+    ($($earlier:tt)*) => { with_histories! { $($earlier)* "Runs" {
+        NoWorkload "no-workload" {
+            kind: UnmetDemand,
+            meaning: "The run had no workload.",
+            remedy: "Add a workload.",
+        }
+        NothingToLose "nothing-to-lose" {
+            kind: UnmetDemand,
+            meaning: "No update, or no request of `http`, succeeded before the first fault.",
+            remedy: "Give the target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`.",
+        }
+        UnreachedNode "unreached-node" {
+            kind: Symptom,
+            meaning: "A subprocess client never reached its node.",
+            remedy: "Fix its `init`, or leave the node out of `placement`.",
+        }
+        StrayKey "stray-key" {
+            kind: UnmetDemand,
+            meaning: "A workload used a key outside its keyspace.",
+            remedy: "Name keys `KEYSPACE:NAME`.",
+        }
+        FaultNotScheduled "fault-not-scheduled" {
+            kind: UnmetDemand,
+            meaning: "A planned fault found no free node, or the run ended first.",
+            remedy: "Use fewer faults, or run longer.",
+        }
+        FaultWithoutEffect "fault-without-effect" {
+            kind: UnmetDemand,
+            meaning: "At least half of the injections of one suite entry left no evidence.",
+            cases: "A cancelled fault is tolerated if another of its kind took effect. `reset` needs open connections, \
+                and a live crash point must be reached within three runs.",
+            remedy: "Use longer faults, or follow the message.",
+        }
+        FaultIncomplete "fault-incomplete" {
+            kind: Symptom,
+            meaning: "A fault or a membership change never ended, or did not complete.",
+            cases: "A stopping node may die only of SIGTERM or SIGINT.",
+            remedy: "Follow the message, or raise `stop-timeout` for a `restart`.",
+        }
+        DataOutsideDisk "data-outside-disk" {
+            kind: UnmetDemand,
+            meaning: "Data is outside `{{data}}`, or behind a link out of it.",
+            remedy: "Move it there. List other files in the target's `files`.",
+        }
+        NotExercised "not-exercised" {
+            kind: UnmetDemand,
+            meaning: "What the suite checks never happened.",
+            cases: "`reap-every` needs a collected tombstone, `scale` a join or leave, and `http` a fault that affects \
+                a request.",
+            remedy: "Run longer, with a load and faults that cause it.",
+        }
+        NotRecovered "not-recovered" {
+            kind: Symptom,
+            meaning: "The cluster did not serve again after the faults.",
+            remedy: "Raise `timeouts.recovery`, or set `expect-recovery: false`.",
+        }
+        NotConverged "not-converged" {
+            kind: Symptom,
+            meaning: "The replicas did not converge before the final reads.",
+            remedy: "Lengthen `phases.quiesce`.",
+        }
+        UnansweredFinalReads "unanswered-final-reads" {
+            kind: Symptom,
+            meaning: "A replica or a serving node never answered the final reads.",
+            remedy: "Raise `timeouts.final-reads` or `timeouts.recovery`. A client without local reads must answer \
+                `read_replica` with error 10, and `isolated-reads` needs a read that one node can answer alone.",
+        }
+        FinalReadsCutShort "final-reads-cut-short" {
+            kind: UnmetDemand,
+            meaning: "The final reads ended before missing data was due, because the run was interrupted or the machine \
+                starved.",
+            remedy: "Run again.",
+        }
+        NoLocalReads "no-local-reads" {
+            kind: UnmetDemand,
+            meaning: "`convergence` could not read the replicas individually.",
+            remedy: "Implement `read_replica`, or check `lost-writes`.",
+        }
+        ReplicaCount "replica-count" {
+            kind: Symptom,
+            meaning: "The nodes that answered the local reads of a key were not as many as its replicas.",
+            remedy: "Set the target's `replicas`. A node that is no replica must answer with error 32, and never with \
+                \"not found\".",
+        }
+        RepairFailed "repair-failed" {
+            kind: Symptom,
+            meaning: "The target's `repair` command did not succeed, so the replicas need not agree and were not read.",
+            remedy: "Follow the command's output, or raise `timeouts.recovery`.",
+        }
+        Interrupted "interrupted" {
+            kind: UnmetDemand,
+            meaning: "The run ended before this check.",
+            remedy: "Run again.",
+        }
+        Starved "starved" {
+            kind: Symptom,
+            meaning: "A busy machine can explain a missed deadline, even if the server caused the load.",
+            remedy: "Run fewer jobs at once, or lower the load.",
+        }
+        LeaderNotObserved "leader-not-observed" {
+            kind: UnmetDemand,
+            meaning: "The `leader` check never passed, or was too slow for `must-elect-within`.",
+            remedy: "Fix the check, or use a less busy machine.",
+        }
+        NodeKeepsExiting "node-keeps-exiting" {
+            kind: Symptom,
+            meaning: "A node keeps exiting while a peer is not ready, or a Compose service without a port or health \
+                check keeps exiting with 0.",
+            remedy: "Read its log. List a periodic task in `no-faults`.",
+        }
+        CommandUnfinished "command-unfinished" {
+            kind: Symptom,
+            meaning: "A test program or command gave no result.",
+            cases: "So does a failed `finally_` after a killed driver or `first_`.",
+            remedy: "Read its output, or raise `seconds` or `--window`.",
+        }
+        CommandSkipped "command-skipped" {
+            kind: UnmetDemand,
+            meaning: "A test command never ran, or a singleton driver was killed.",
+            cases: "Its job had finished, only other templates have a driver or `anytime_` command, or the suite lacks \
+                `test-template`.",
+            remedy: "Follow the message.",
+        }
+        AssertionsLost "assertions-lost" {
+            kind: UnmetDemand,
+            meaning: "Antithesis assertions may have been lost.",
+            cases: "The library was installed late or on the machine, a process without it lost the variable, or a \
+                write failed.",
+            remedy: "Put `libvoidstar.so` into the image only, pass `ANTITHESIS_SDK_LOCAL_OUTPUT` on, and check disk \
+                space and open files.",
+        }
+        SilentNode "silent-node" {
+            kind: Symptom,
+            meaning: "A node that answered before the faults did not answer afterwards.",
+            remedy: "Read its log, or raise `timeouts.recovery`.",
+        }
+        UnreadableKeys "unreadable-keys" {
+            kind: Symptom,
+            meaning: "Some keys could not be read after the faults.",
+            remedy: "Follow the quoted error, or raise `timeouts.recovery`.",
+        }
+        ResultsDiskFull "results-disk-full" {
+            kind: Symptom,
+            meaning: "The disk with the results, and with the data of the nodes, ran full.",
+            remedy: "Free some space, or choose another disk with `--runs` or `--results`.",
+        }
+    } } };
+}
