@@ -37,9 +37,6 @@ inputs:
   parts:
     description: For merge, the parts that must have a result, separated by spaces
     default: ""
-  fail-on-not-checked:
-    description: Whether to fail if anything is listed as not checked
-    default: "false"
   include-secrets:
     description: Whether to upload histories, crash states and recordings that hold a secret
     default: "false"
@@ -137,7 +134,6 @@ runs:
         SCHISM_INPUT_COMMAND: ${{ inputs.command }}
         SCHISM_INPUT_RESULTS: ${{ steps.names.outputs.directory }}
         SCHISM_INPUT_PARTS: ${{ inputs.parts }}
-        SCHISM_INPUT_FAIL_ON_NOT_CHECKED: ${{ inputs.fail-on-not-checked }}
         SCHISM_INPUT_INCLUDE_ALL: ${{ inputs.include-secrets }}
         SCHISM_INPUT_SUITES: ${{ inputs.suites }}
         SCHISM_INPUT_SEEDS: ${{ inputs.seeds }}

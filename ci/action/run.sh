@@ -29,7 +29,6 @@ flag() {
     esac
 }
 add --results "${SCHISM_INPUT_RESULTS:-$SCHISM_INPUT_NAME-results}"
-flag fail-on-not-checked "${SCHISM_INPUT_FAIL_ON_NOT_CHECKED:-}"
 flag include-secrets "${SCHISM_INPUT_INCLUDE_ALL:-}"
 
 command=${SCHISM_INPUT_COMMAND:-run}

@@ -1,60 +1,53 @@
-//! The rules of `tidy` for `checker::Reason`: a finding becomes unknown only through a reason, and each reason is used.
+//! The rules of `tidy` for verdicts: only the one rule produces Valid, and each `checker::Reason` is used.
 //!
-//! Types cannot enforce this, because `Finding` has public fields that other crates fill.
+//! Types cannot enforce the first, because other crates must be able to match the variants of a verdict.
 
 use crate::layers::{code_lines, is_test};
 
 /// The folder that declares the reasons.
 pub(crate) const TABLE: &str = "checker/src/verdict/reason/";
 
-/// The folders whose verdicts end up in findings. Elsewhere the rule applies to files that build one.
-const FOLDERS: &[&str] = &[
-    "checker/src/",
-    "workloads/src/",
-    "results/src/known/",
-    "harness/src/run/",
-    "harness/crash/src/",
+const SUCCESSES: [&str; 5] = [
+    "Verdict::Valid",
+    "Status::Valid",
+    "Status::Passed",
+    "Conclusion::Valid",
+    "Conclusion::Passed",
 ];
 
-/// Paths and lines whose unknown verdict is not that of a finding. An empty line stands for all.
-const EXEMPT: &[(&str, &str)] = &[
-    ("checker/src/verdict/reason/", ""),
-    // Results of other kinds: certificates, levels, typed histories, optional properties, benchmarks.
-    ("checker/src/certificate/verify.rs", ""),
-    ("checker/src/algorithms/isolation/mod.rs", ""),
-    ("checker/src/algorithms/linearizability/custom/check.rs", "CheckResult::Unknown(_) =>"),
-    ("checker/src/selection/survey.rs", "(Verdict::Unknown, "),
-    ("harness/src/run/bench/", ""),
-    // Conclusions from several findings.
-    ("checker/src/verdict/finding.rs", ".max().unwrap_or("),
-    ("results/src/known/outcome.rs", "if is_interrupted"),
-    ("harness/crash/src/cases.rs", ""),
-    ("harness/crash/src/known.rs", ""),
-];
+/// Paths and lines that name a success without deciding on one. An empty line stands for all.
+const EXEMPT: &[(&str, &str)] = &[("checker/src/verdict/ruling.rs", "")];
 
 fn is_production(name: &str) -> bool {
     name.contains("/src/") && !is_test(name) && !name.starts_with("ci/")
 }
 
-/// Returns a violation if code produces the verdict Unknown, as opposed to comparing or matching it.
-pub(crate) fn unknown_without_reason(name: &str, source: &str) -> Option<String> {
-    let builds_findings = FOLDERS.iter().any(|it| name.starts_with(it))
-        || code_lines(source).any(|line| line.contains("Finding {"));
+/// Returns a violation for each line that produces a success, as opposed to comparing or matching one.
+pub(crate) fn successes_outside_the_rule(name: &str, source: &str) -> Vec<String> {
     let is_exempt = |line: &str| {
         EXEMPT.iter().any(|(path, part)| name.starts_with(path) && line.contains(part))
     };
-    let line = code_lines(source)
-        .take_while(|_| builds_findings && is_production(name))
-        .find(|line| produces_unknown(line) && !is_exempt(line))?;
-    Some(format!("{name}: must use a `checker::Reason`, not `{}`", line.trim()))
+    code_lines(source)
+        .take_while(|_| is_production(name))
+        .filter(|line| produces_success(line) && !is_exempt(line))
+        .map(|line| {
+            format!("{name}: must call `Verdict::of` or `Ruling::of`, not `{}`", line.trim())
+        })
+        .collect()
 }
 
-fn produces_unknown(line: &str) -> bool {
-    line.match_indices("Verdict::Unknown").any(|(at, text)| {
-        let before = line[..at].trim_end_matches("checker::");
-        let is_compared = before.ends_with("== ") || before.ends_with("!= ");
-        let is_pattern = !before.contains("=>") && line[at + text.len()..].contains("=>");
-        !is_compared && !is_pattern
+fn produces_success(line: &str) -> bool {
+    SUCCESSES.iter().flat_map(|it| line.match_indices(it)).any(|(at, text)| {
+        let (before, after) = (line[..at].trim_end_matches("checker::"), &line[at + text.len()..]);
+        let is_compared = ["== ", "!= ", "| "].iter().any(|it| before.ends_with(it))
+            || before.contains("matches!");
+        // One kind of success may be translated into another.
+        let is_translated = before
+            .split_once("=>")
+            .is_some_and(|(from, _)| from.contains("::Valid") || from.contains("::Passed"));
+        let is_pattern =
+            !before.contains("=>") && (after.contains("=>") || after.starts_with(" |"));
+        !is_compared && !is_pattern && !is_translated
     })
 }
 
@@ -79,15 +72,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_finding_becomes_unknown_only_through_a_reason() {
-        let is_refused = |name, line| unknown_without_reason(name, line).is_some();
-        let checker = "checker/src/checkers/a.rs";
-        assert!(is_refused(checker, "None => (Verdict::Unknown, why),"));
-        assert!(is_refused(checker, "finding.verdict = checker::Verdict::Unknown;"));
-        assert!(is_refused("harness/src/cli/a.rs", "Finding { verdict: Verdict::Unknown, ..it }"));
-        assert!(!is_refused(checker, "if it.verdict == checker::Verdict::Unknown {"));
-        assert!(!is_refused(checker, "Verdict::Unknown if is_idle => 1,"));
-        assert!(!is_refused("workloads/src/a/tests.rs", "let expected = Verdict::Unknown;"));
+    fn only_the_rule_produces_a_success() {
+        let is_refused =
+            |line| !successes_outside_the_rule("harness/src/cli/a.rs", line).is_empty();
+        assert!(is_refused("None => (Verdict::Valid, why),"));
+        assert!(is_refused("verdicts.max().unwrap_or(checker::Verdict::Valid)"));
+        assert!(is_refused("if code == 0 { Status::Passed } else { Status::Invalid }"));
+        assert!(!is_refused("if it.verdict() == checker::Verdict::Valid {"));
+        assert!(!is_refused("Verdict::Valid if is_idle => 1,"));
+        assert!(!is_refused("Verdict::Valid => Status::Valid,"));
     }
 
     #[test]

@@ -9,7 +9,7 @@
 //!   says what it holds.
 //! - The checker uses no clock, no async and no randomness.
 //! - Notes of the harness are written and read through their types.
-//! - A finding becomes unknown only through a `checker::Reason`, and every reason is used.
+//! - Only the one rule produces the verdict Valid, and every `checker::Reason` is used.
 //! - No code searches the sentences of findings, or spells out the name of an anomaly.
 //! - Declared dependencies are used.
 //! - Every test belongs to a tier that runs it.
@@ -21,7 +21,7 @@ use anyhow::{Context, Result};
 
 use crate::layers::{code_lines, is_test, layer_complaint, lines_under_rules};
 use crate::manifest::names;
-use crate::reasons::{TABLE, unknown_without_reason, unused_reasons, used_reasons};
+use crate::reasons::{TABLE, successes_outside_the_rule, unused_reasons, used_reasons};
 use crate::sentences::{KINDS, search_in_sentence, spelled_anomaly};
 
 /// The folder of each crate, and the crates that it may import.
@@ -89,6 +89,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
     let mut complaints = Vec::new();
     let (mut used, mut reasons) = (BTreeSet::new(), Vec::new());
     let kinds = read(&root.join(KINDS))?;
+    let mut table = String::new();
     for (krate, _) in EDGES {
         let folder = root.join(krate);
         let manifest = read(&folder.join("Cargo.toml"))?;
@@ -104,10 +105,13 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             complaints.extend(special_case(&name, &source));
             complaints.extend(compose_knowledge(&name, &source));
             complaints.extend(untyped_note(&name, &source));
-            complaints.extend(unknown_without_reason(&name, &source));
+            complaints.extend(successes_outside_the_rule(&name, &source));
             complaints.extend(search_in_sentence(&name, &source));
             complaints.extend(spelled_anomaly(&name, &source, &kinds));
             reasons.extend(used_reasons(&name, &source));
+            if name.starts_with(TABLE) {
+                table.push_str(&source);
+            }
             text.push_str(&source);
         }
         complaints.extend(edge_complaints(krate, &manifest));
@@ -116,7 +120,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             used.extend(names(&manifest, section));
         }
     }
-    complaints.extend(unused_reasons(&read(&root.join(TABLE))?, &reasons));
+    complaints.extend(unused_reasons(&table, &reasons));
     let workspace = read(&root.join("Cargo.toml"))?;
     for name in names(&workspace, "workspace.dependencies") {
         if !used.contains(&name) && EDGES.iter().all(|(krate, _)| *krate != name) {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::model::FailedCas;
 use checker::notes::RoundKind;
 use checker::{
-    Budget, Checker, Event, Finding, Function, History, HistoryError, Keyspace, Kind,
+    Budget, Checker, Event, Finding, Function, Gap, History, HistoryError, Keyspace, Kind,
     Linearizability, Obligation, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds,
     Terms, Value, Verdict,
 };
@@ -86,13 +86,23 @@ impl Workload for CasRegisterOptions {
         std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
+    fn gaps(&self, history: &History) -> Vec<Gap> {
         let keyspace = Keyspace::from(self.keyspace.as_str());
-        let mut swaps = history.operations().iter().filter(|it| it.f == Function::Cas);
-        if swaps.any(|it| it.key.as_deref().is_some_and(|key| keyspace.covers(key))) {
-            return Vec::new();
+        let is_sent = history.operations().iter().any(|it| {
+            it.f == Function::Cas && it.key.as_deref().is_some_and(|key| keyspace.covers(key))
+        });
+        let name = &self.keyspace;
+        match (is_sent, self.cas_ratio > 0.0) {
+            (true, _) => Vec::new(),
+            (false, true) => vec![
+                checker::Reason::OperationUnused
+                    .because(format!("no compare-and-set of {name} was sent"))
+                    .into(),
+            ],
+            (false, false) => {
+                vec![Gap::scope(format!("{name}: compare-and-set, because `cas-ratio` is 0"))]
+            }
         }
-        vec![format!("{}: compare-and-set, because none was sent", self.keyspace)]
     }
 }
 

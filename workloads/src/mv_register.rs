@@ -13,7 +13,7 @@
 //! Source: Shapiro et al., "A comprehensive study of Convergent and Commutative Replicated Data
 //! Types", 2011, §3.2.2 (MV-Register).
 
-use checker::{Budget, Checker, Conflicts, Function, History};
+use checker::{Budget, Checker, Conflicts, Function, Gap, History};
 use rand::rngs::ChaCha8Rng;
 
 use crate::generator::Generator;
@@ -82,7 +82,7 @@ impl Workload for MvRegisterOptions {
         vec![Function::Read, Function::Write, Function::Delete, Function::ReadReplica]
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
+    fn gaps(&self, history: &History) -> Vec<Gap> {
         unchecked_deletes(&self.keyspace, history).into_iter().collect()
     }
 

@@ -3,7 +3,7 @@
 //! Values written to a key are unique and ascend from one, so that a read identifies the write it
 //! saw. Only nil has several writers, because every delete writes it.
 
-use checker::{Event, Function, History, Keyspace, Operation, Value};
+use checker::{Event, Function, Gap, History, Keyspace, Operation, Reason, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -12,6 +12,8 @@ use crate::keys::ActiveKeys;
 
 /// The beginning of the error with which a client declines an operation that it does not support.
 const NOT_SUPPORTED: &str = "error 10:";
+/// Fewer failures without a success may be chance.
+const FAILURES_MIN: usize = 5;
 
 /// Generates reads, overwrites and deletes for a few keys at a time.
 pub(crate) struct Overwriting {
@@ -60,17 +62,18 @@ fn is_declined(error: Option<&str>) -> bool {
     error.is_some_and(|it| it.starts_with(NOT_SUPPORTED))
 }
 
-/// Says that deletes were not checked, if `keyspace` got some and none succeeded.
-pub(crate) fn unchecked_deletes(keyspace: &str, history: &History) -> Option<String> {
+/// Returns a gap for deletes, if `keyspace` got some and none succeeded.
+pub(crate) fn unchecked_deletes(keyspace: &str, history: &History) -> Option<Gap> {
     let keys = Keyspace::from(keyspace);
     let deletes = history.operations().iter().filter(|it| {
         it.f == Function::Delete && it.key.as_deref().is_some_and(|key| keys.covers(key))
     });
     let last = deletes.clone().next_back().filter(|_| !deletes.clone().any(Operation::is_ok))?;
-    Some(match last.error.as_deref() {
-        error if is_declined(error) => format!("{keyspace}: deletes, because the client has none"),
-        error => {
-            format!("{keyspace}: deletes, because none succeeded ({})", error.unwrap_or("no reply"))
-        }
-    })
+    let error = last.error.as_deref();
+    // One or two may just have met a fault.
+    if !is_declined(error) && deletes.count() < FAILURES_MIN {
+        return Some(Gap::scope(format!("{keyspace}: deletes, because too few were sent")));
+    }
+    let detail = format!("no delete of {keyspace} succeeded ({})", error.unwrap_or("no reply"));
+    Some(Reason::OperationUnused.because(detail).into())
 }

@@ -15,7 +15,7 @@
 //! read. So a key with many of them is retired early: it would be slow to check, and hide
 //! violations.
 
-use checker::{Budget, Checker, Conflicts, Function, History, Keyspace};
+use checker::{Budget, Checker, Conflicts, Function, Gap, History, Keyspace};
 use rand::rngs::ChaCha8Rng;
 use store::Level;
 
@@ -171,9 +171,9 @@ impl Workload for RegisterOptions {
         reads
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
+    fn gaps(&self, history: &History) -> Vec<Gap> {
         let deletes = unchecked_deletes(&self.keyspace, history);
-        deletes.into_iter().chain(self.skewed_updates(history)).collect()
+        deletes.into_iter().chain(self.skewed_updates(history).map(Gap::Scope)).collect()
     }
 
     fn client_options(&self) -> ClientOptions {

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Function, History, Value};
+use checker::{Budget, Checker, Function, Gap, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 use crate::antithesis::Assertions;
@@ -75,8 +75,8 @@ pub trait Workload: Send + Sync {
     fn assertions(&self) -> Assertions {
         Assertions::default()
     }
-    /// Describes what its checkers cannot tell from `history`, for the report.
-    fn not_checked(&self, _history: &History) -> Vec<String> {
+    /// Returns what its checkers cannot tell from `history`.
+    fn gaps(&self, _history: &History) -> Vec<Gap> {
         Vec::new()
     }
     /// Returns operations that are carried out once, after all others and after the last fault.

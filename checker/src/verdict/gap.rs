@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::reason::Undecided;
+use super::reason::{Reason, Undecided};
 
 /// Something that a result does not show to hold.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -51,6 +51,13 @@ impl Gap {
 impl From<Undecided> for Gap {
     fn from(why: Undecided) -> Gap {
         Gap::Undecided(why)
+    }
+}
+
+impl Undecided {
+    /// Whether the system under test may have caused it, so that other runs that pass do not make up for it.
+    pub fn may_be_a_bug(&self) -> bool {
+        self.reason.kind() == GapKind::Symptom && self.reason != Reason::Starved
     }
 }
 

@@ -57,13 +57,7 @@ impl Cause {
 impl Report {
     /// Returns the verdict so far on everything but the known failures.
     pub fn conclusion(&self) -> Verdict {
-        if self.violations().next().is_some() {
-            Verdict::Invalid
-        } else if self.unknown.is_empty() && self.states.checked > 0 {
-            Verdict::Valid
-        } else {
-            Verdict::Unknown
-        }
+        self.ruling().verdict()
     }
 
     /// Returns how many states each entry has matched, or `None` if the test lists no cause.
@@ -84,15 +78,15 @@ impl Report {
         };
         Finding::new("crash-points", "")
             .with_anomalies(self.violations().map(anomaly).collect())
-            .with_undecided(self.undecided())
+            .with_undecided(self.coverage_ruling().undecided)
     }
 
     /// Whether states are undecided, or were skipped after a violation.
     pub fn is_incomplete(&self) -> bool {
-        self.has_given_up || !self.unknown.is_empty()
+        self.has_given_up || !self.ruling().undecided.is_empty()
     }
 
-    fn violations(&self) -> impl Iterator<Item = &Cause> {
+    pub(crate) fn violations(&self) -> impl Iterator<Item = &Cause> {
         self.causes.iter().filter(|it| it.status == Status::Violation)
     }
 

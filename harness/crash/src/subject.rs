@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::Reason;
+use checker::{Gap, Reason};
 use itertools::Itertools as _;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::disk::{Lost, MountedDisk};
@@ -83,15 +83,15 @@ pub struct Recorded {
     pub has_mapped_writes: bool,
     /// Why no state of this recording can show anything.
     pub unknown: Option<checker::Undecided>,
-    /// Limits for the report.
-    pub not_checked: Vec<String>,
+    /// What the states of this recording leave open.
+    pub gaps: Vec<Gap>,
 }
 
 impl Recorded {
     /// Completes the recording of `disk`, and returns its last point.
     pub fn finish(&mut self, disk: &MountedDisk) -> io::Result<usize> {
         (self.sees_syncs, self.has_mapped_writes) = (disk.sees_syncs, disk.has_mapped_writes());
-        self.not_checked.extend(disk.limits(Lost::default()).into_iter().map(str::to_owned));
+        self.gaps.extend(disk.limits(Lost::default()).into_iter().map(Gap::scope));
         disk.mark()
     }
 }

@@ -34,7 +34,7 @@ fn accepts(argument: &Arg, value: &str) -> bool {
 fn every_command_with_a_verdict_takes_the_options_of_a_result() {
     for command in Arguments::command().get_subcommands().filter(|it| !it.is_hide_set()) {
         let has_verdict = !WITHOUT_VERDICT.split(' ').contains(&command.get_name());
-        let names = ["results", "output", "json", "fail-on-not-checked"];
+        let names = ["results", "output", "json"];
         assert_eq!(names.iter().all(|it| option(command, it).is_some()), has_verdict, "{command}");
     }
 }

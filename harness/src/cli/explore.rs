@@ -9,6 +9,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, T
 
 use super::execution::Execution;
 use super::input::{load_suite, seed};
+use super::result::WaiveOption;
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
@@ -50,6 +51,8 @@ pub(crate) struct ExploreArguments {
     suites: Vec<String>,
     #[command(flatten)]
     execution: Execution,
+    #[command(flatten)]
+    waive: WaiveOption,
     /// Resume the exploration in this directory; relative paths in its suites start at the working directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug"])]
     resume: Option<PathBuf>,
@@ -105,7 +108,10 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: command_name(),
-        executor: arguments.execution.executor(arguments.network_mode)?,
+        executor: arguments
+            .execution
+            .executor(arguments.network_mode)?
+            .with_waivers(&arguments.waive.waivers),
         report: print_error,
     };
     print_error(&format!(

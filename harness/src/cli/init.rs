@@ -192,7 +192,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
 /// Keeps the cluster of `suite`. With one workload, the tutorial's runs and reports stay short.
 fn tutorial_suite(suite: &str) -> String {
     let (cluster, _) = suite.split_once("# With `per-node`").expect("it precedes the workloads");
-    let lines = cluster.split_inclusive('\n').filter(|it| !it.starts_with("must-elect-within"));
+    let lines = cluster.split_inclusive('\n').filter(|it| !it.contains("must-elect-within"));
     lines.chain([template!("tutorial.yaml")]).collect()
 }
 

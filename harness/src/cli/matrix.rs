@@ -76,11 +76,9 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
     numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
     if numbers.is_empty() {
-        let mut case = reporter.case(&name, "coverage", Verdict::Valid);
-        case.scope.not_checked.push("the selected cells, which predict nothing".to_owned());
-        reporter.add(case);
-        say("These cells predict nothing. `--print` prints their suites for `schism run`.")?;
-        return Ok(0);
+        return Err(Failure::usage(anyhow::anyhow!(
+            "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
+        )));
     }
     let begun = Instant::now();
     let search = arguments.search.start(reporter)?;

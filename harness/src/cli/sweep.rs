@@ -6,19 +6,22 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use checker::Verdict;
+use checker::{Reason, Undecided, Verdict, WaiverSyntax};
 use clap::{Args, Subcommand};
 use itertools::Itertools as _;
 use results::Style;
 use results::batch::Run;
+use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::execution::{Execution, conclude};
+use super::result::WaiveOption;
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_line, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
+use crate::trials::executor::read_results;
 use crate::trials::sweep::{
     Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary,
 };
@@ -80,6 +83,8 @@ enum BuiltIn {
 struct RunnerOptions {
     #[command(flatten)]
     execution: Execution,
+    #[command(flatten)]
+    waive: WaiveOption,
     /// Directory for sweeps; each gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs/sweep", conflicts_with = "results")]
     runs: PathBuf,
@@ -95,7 +100,7 @@ impl RunnerOptions {
         let runner = Runner {
             seeds: self.execution.seeds(),
             home: reporter.home(&self.runs)?,
-            executor: self.execution.executor(self.network_mode)?,
+            executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
             repeat: command_line(),
         };
         print_error(&format!("the runs are in {}", runner.home.display()));
@@ -145,15 +150,35 @@ fn run_cells(
 
 /// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
 fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
+    let mut open = Vec::new();
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
+        let (directory, verdict) = (home.join(&cell.worst_run), verdict(cell));
+        let gaps = if verdict == Verdict::Unknown { undecided(cell, home) } else { Vec::new() };
+        let details = gaps
+            .iter()
+            .map(ToString::to_string)
+            .chain(remedies(&gaps, WaiverSyntax::Option))
+            .unique()
+            .join("\n");
         reporter.add(Run {
             message: explain(cell),
-            directory: Some(home.join(&cell.worst_run)),
-            ..reporter.case(name, &title, verdict(failures(cell)))
+            details,
+            directory: Some(directory),
+            ..reporter.case(name, &title, verdict)
         });
+        open.extend(gaps);
     }
-    verdict(sweep.cells.iter().flat_map(failures))
+    if !open.is_empty() {
+        print_error(remedies_text(&open, WaiverSyntax::Option, style()).trim_end());
+    }
+    Verdict::worst(sweep.cells.iter().map(verdict))
+}
+
+/// Returns the gaps of the runs of `cell`.
+fn undecided(cell: &Cell, home: &Path) -> Vec<Undecided> {
+    let runs = cell.runs.iter().filter_map(|it| read_results(&home.join(it)));
+    runs.flat_map(|(_, findings)| findings).flat_map(|it| it.undecided).collect()
 }
 
 fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
@@ -180,13 +205,11 @@ fn read_file(file: &Path) -> Result<String> {
     }
 }
 
-/// Returns the properties that fail a cell. Weak configurations are there to violate the others.
-fn failures(cell: &Cell) -> impl Iterator<Item = &PropertyVerdict> {
-    cell.properties.iter().filter(|it| it.contradicts_theory() || it.verdict == Verdict::Unknown)
-}
-
-fn verdict<'p>(failures: impl Iterator<Item = &'p PropertyVerdict>) -> Verdict {
-    failures.map(|it| it.verdict).max().unwrap_or(Verdict::Valid)
+/// Returns the verdict on a cell. Weak configurations are there to violate what theory does not guarantee.
+fn verdict(cell: &Cell) -> Verdict {
+    let unknown = cell.properties.iter().filter(|it| it.verdict == Verdict::Unknown);
+    let unknown = unknown.map(|it| Reason::Unnamed.because(&it.name)).collect_vec();
+    Verdict::of(cell.properties.iter().any(PropertyVerdict::contradicts_theory), &unknown)
 }
 
 /// Says why a cell fails.
@@ -198,7 +221,7 @@ fn explain(cell: &Cell) -> String {
                 "violated, although theory guarantees it"
             }
             Verdict::Invalid if baseline.is_some() => "violated",
-            Verdict::Unknown if baseline.is_none() => "unknown in every run",
+            Verdict::Unknown if baseline.is_none() => "unknown",
             _ => return None,
         };
         Some(format!("{} was {result}.", property.name))

@@ -3,7 +3,7 @@
 suite: my-server
 about: Reads and writes of registers are linearizable.
 must-recover: true # a cluster that does not serve again after the faults is invalid, not just unknown
-must-elect-within: 10s # so is a connected majority with no leader, or two, for this long
+# must-elect-within: 10s # with a `leader` check, so is a connected majority with no leader, or two, for this long
 
 cluster:
   nodes: 3

@@ -25,8 +25,8 @@ impl Exploration {
             directory: Some(directory.join(&bug.directory)),
             ..Run::new(&self.name, self.seed, Status::Invalid, &bug.repeat)
         };
-        let is_undecided = self.conclusion() == Verdict::Unknown;
-        let status = if is_undecided { Status::Unknown } else { Status::Valid };
+        let gaps = if self.bugs.is_empty() { self.gaps() } else { Vec::new() };
+        let status = Verdict::of(false, &gaps).into();
         let mut search = Run {
             case: Some("coverage".to_owned()),
             message: self.effort(),

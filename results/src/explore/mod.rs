@@ -9,7 +9,7 @@ mod text;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use checker::{FaultWindow, Verdict};
+use checker::{FaultWindow, Reason, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -130,6 +130,9 @@ pub struct Undecided {
     pub runs: u64,
     /// The first run, relative to the exploration.
     pub directory: String,
+    /// What went wrong in the first run, if that may be a bug. One such run makes the exploration unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptom: Option<checker::Undecided>,
 }
 
 impl Undecided {
@@ -184,21 +187,30 @@ impl Exploration {
         if has_known { Verdict::Invalid } else { self.conclusion() }
     }
 
-    /// Returns the verdict on everything but the known failures. Random faults leave some runs undecided, which
-    /// counts only if they are half of all.
+    /// Returns the verdict on everything but the known failures.
     pub fn conclusion(&self) -> Verdict {
+        Verdict::of(!self.bugs.is_empty(), &self.gaps())
+    }
+
+    /// Returns why the search is unknown. Random faults leave some runs undecided, which without a symptom counts only
+    /// if they are half of all.
+    fn gaps(&self) -> Vec<checker::Undecided> {
         let is_expected =
             |it: &&Undecided| it.directory.rsplit('/').next().is_some_and(Undecided::is_expected);
         let expected: u64 = self.undecided.iter().filter(is_expected).map(|it| it.runs).sum();
-        let is_decided = self.errors == 0
-            && self.valid + self.known_runs + expected > self.undecided_runs() - expected;
+        let is_decided = self.valid + self.known_runs + expected > self.undecided_runs() - expected;
         let had_effect =
             self.overlaps.is_empty() || self.faults_without_effect().count() < self.overlaps.len();
-        match (self.bugs.is_empty(), is_decided && had_effect) {
-            (false, _) => Verdict::Invalid,
-            (true, false) => Verdict::Unknown,
-            (true, true) => Verdict::Valid,
-        }
+        let own = [
+            (self.errors > 0).then(|| Reason::Interrupted.because("a run did not complete")),
+            (!is_decided).then(|| Reason::NotExercised.because("too few runs had a verdict")),
+            (!had_effect).then(|| Reason::FaultWithoutEffect.because("no fault took effect")),
+        ];
+        self.symptoms().into_iter().chain(own.into_iter().flatten()).collect()
+    }
+
+    fn symptoms(&self) -> Vec<checker::Undecided> {
+        self.undecided.iter().filter_map(|it| it.symptom.clone()).collect()
     }
 
     /// Writes `report.html` to `directory`.
@@ -263,6 +275,21 @@ mod tests {
         let idle = Exploration { valid: 9, overlaps, ..Exploration::default() };
         assert_eq!(idle.verdict(), Verdict::Unknown);
         assert!(idle.effort().ends_with("never left evidence: kill."));
+    }
+
+    #[test]
+    fn one_symptom_among_many_valid_runs_is_no_success() {
+        let verdict = |symptom| {
+            let run = Undecided {
+                why: String::new(),
+                runs: 1,
+                directory: "undecided/a".to_owned(),
+                symptom,
+            };
+            Exploration { valid: 99, undecided: vec![run], ..Exploration::default() }.verdict()
+        };
+        assert_eq!(verdict(None), Verdict::Valid);
+        assert_eq!(verdict(Some(Reason::SeveralLeaders.because("so"))), Verdict::Unknown);
     }
 
     #[test]

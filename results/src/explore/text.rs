@@ -5,6 +5,7 @@ use itertools::Itertools as _;
 
 use super::{Bug, Exploration, Replays};
 use crate::Style;
+use crate::gaps;
 use crate::text::quantity::{count, counted, duration};
 
 impl Exploration {
@@ -34,10 +35,17 @@ impl Exploration {
         let never = self.coverage.never().map(|mark| &mark.name).join(", ");
         let never = (!never.is_empty()).then(|| style.wrap("Marks never reached: ", &never));
         let known = self.known_lines().into_iter().map(|it| style.wrap("", &it));
+        let waived = gaps::waived(&self.scope.waived).into_iter().map(|it| style.wrap("", &it));
+        let remedies = gaps::remedies_text(&self.symptoms(), checker::WaiverSyntax::Option, style);
         let verdict = style.verdict(self.conclusion(), &self.headline());
         format!(
             "{}\n{verdict}. {}\n",
-            bugs.chain(known).chain(undecided).chain(never).join(""),
+            bugs.chain(known)
+                .chain(undecided)
+                .chain(waived)
+                .chain([remedies])
+                .chain(never)
+                .join(""),
             self.effort()
         )
     }

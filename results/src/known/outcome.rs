@@ -46,7 +46,9 @@ impl KnownOutcome {
         is_interrupted: bool,
     ) -> Option<KnownOutcome> {
         let count = |entry: &KnownFailure| findings.iter().map(|it| count_matches(entry, it)).sum();
-        let best = if is_interrupted { Verdict::Unknown } else { Verdict::Valid };
+        let cut =
+            is_interrupted.then(|| checker::Reason::Interrupted.because("the run ended early"));
+        let best = Verdict::of(false, cut.as_slice());
         let mut outcome =
             KnownOutcome::new(best, entries.iter().filter(|it| !it.is_cause()), count)?;
         outcome.conclusion =

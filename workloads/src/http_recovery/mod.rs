@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Function, History, Value};
+use checker::{Budget, Checker, Function, Gap, History, Value};
 use http::uri::{Authority, PathAndQuery};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -100,8 +100,8 @@ impl Workload for HttpOptions {
         Some(RecoveryTracker::new(self))
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
-        finding::not_checked(self, history)
+    fn gaps(&self, history: &History) -> Vec<Gap> {
+        finding::not_checked(self, history).into_iter().map(Gap::Scope).collect()
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

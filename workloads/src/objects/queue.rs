@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Budget, Checker, Event, Function, History, Kind, Outcome, Terms, Value};
+use checker::{Budget, Checker, Event, Function, Gap, History, Kind, Outcome, Terms, Value};
 use rand::RngExt;
 
 use crate::key_options::key_options;
@@ -64,7 +64,7 @@ impl Workload for QueueOptions {
         (!result.is_nil()).then(|| last.clone())
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
+    fn gaps(&self, history: &History) -> Vec<Gap> {
         let prefix = format!("{}:", self.keyspace);
         let indeterminate = history.operations().iter().filter(|it| {
             (&it.f, &it.outcome) == (&Function::Dequeue, &Outcome::Info)
@@ -72,9 +72,9 @@ impl Workload for QueueOptions {
         });
         match indeterminate.count() {
             0 => Vec::new(),
-            count => vec![format!(
+            count => vec![Gap::scope(format!(
                 "{prefix} the loss of one value for each indeterminate dequeue ({count})"
-            )],
+            ))],
         }
     }
 

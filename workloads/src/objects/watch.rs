@@ -3,7 +3,7 @@
 //! A watch is one operation that collects notifications for a fixed time. Watches start in the recent past,
 //! at the revision of the last compaction, and in the future.
 
-use checker::{Budget, Checker, Event, Function, History, Kind, Terms, Value};
+use checker::{Budget, Checker, Event, Function, Gap, History, Kind, Terms, Value};
 use rand::RngExt;
 
 use super::fields;
@@ -100,8 +100,11 @@ impl Workload for WatchOptions {
         )
     }
 
-    fn not_checked(&self, _: &History) -> Vec<String> {
-        vec![format!("{}: watches that fall silent, or wrongly report a compaction", self.keyspace)]
+    fn gaps(&self, _: &History) -> Vec<Gap> {
+        vec![Gap::scope(format!(
+            "{}: watches that fall silent, or wrongly report a compaction",
+            self.keyspace
+        ))]
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {

@@ -31,7 +31,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Commands, Event, Function, History, Value};
+use checker::{Budget, Checker, Commands, Event, Function, Gap, History, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
@@ -239,7 +239,7 @@ impl Workload for TestTemplate {
         self.0.assertions()
     }
 
-    fn not_checked(&self, history: &History) -> Vec<String> {
+    fn gaps(&self, history: &History) -> Vec<Gap> {
         let (started, directory) = (history.keys(KEYSPACE), &self.0.options.directory);
         let mut commands = programs(directory).unwrap_or_default();
         let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
@@ -265,7 +265,7 @@ impl Workload for TestTemplate {
         let lists = lists.map(|(what, names)| format!("{what}: {}", names.join(", ")));
         let recovery =
             "whether the servers recovered, if drivers ignore errors: add an `eventually_` command";
-        lists.chain(lacks_check.then(|| recovery.to_owned())).collect()
+        lists.chain(lacks_check.then(|| recovery.to_owned())).map(Gap::Scope).collect()
     }
 
     fn last(&self) -> Vec<Invocation> {

@@ -26,7 +26,7 @@ mod write_skew;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{Activity, Budget, Checker, Function, History, Value};
+use checker::{Activity, Budget, Checker, Function, Gap, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 pub(crate) use self::bank::{Accounts, Transfer};
@@ -194,7 +194,7 @@ impl Workload for TransactionWorkload {
         }
     }
 
-    fn not_checked(&self, _: &History) -> Vec<String> {
+    fn gaps(&self, _: &History) -> Vec<Gap> {
         let gap = match self.pattern {
             Pattern::Bank { .. } => "lost transfers, which leave the total unchanged",
             Pattern::Random(_) if !self.pattern.has_lists() && !self.pattern.has_predicates() => {
@@ -208,7 +208,7 @@ impl Workload for TransactionWorkload {
                 "lost writes, as there are no final reads; add `lost-writes` to `checkers`"
             }
         };
-        vec![format!("{}: {gap}", self.keyspace)]
+        vec![Gap::scope(format!("{}: {gap}", self.keyspace))]
     }
 
     fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

@@ -47,10 +47,13 @@ fn a_run_without_a_successful_swap_says_so() {
     ] {
         let history = history("k:0", &[write, read, mismatch, last]);
         assert_eq!(activity.check(&history).verdict(), expected, "{last:?}");
-        assert!(workload.not_checked(&history).is_empty());
+        assert!(workload.gaps(&history).is_empty());
     }
-    let gaps = workload.not_checked(&history("k:0", &[write, read]));
-    assert_eq!(gaps, ["k: compare-and-set, because none was sent"]);
+    let gaps = workload.gaps(&history("k:0", &[write, read]));
+    assert_eq!(
+        gaps,
+        [checker::Reason::OperationUnused.because("no compare-and-set of k was sent").into()]
+    );
 }
 
 #[test]

@@ -14,6 +14,12 @@ macro_rules! with_crash_points {
             meaning: "A failure did not recur alone, or a replayed script could not find a program.",
             remedy: "Share no files outside `$DATA`, or use `--jobs 1`. For a replay, install the program.",
         }
+        UnrepeatableCommand "unrepeatable-command" {
+            kind: UnmetDemand,
+            meaning: "`write`, or the check under `crash-recovery: true`, fails when it is repeated, so it cannot be \
+                crashed.",
+            remedy: "Let it accept the files that it has left.",
+        }
         IncompleteRecording "incomplete-recording" {
             kind: UnmetDemand,
             meaning: "The recording may lack stores to a memory map before a kill, or `sync` and `syncfs` without a \

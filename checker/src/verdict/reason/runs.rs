@@ -12,6 +12,16 @@ macro_rules! with_runs {
             meaning: "No update, or no request of `http`, succeeded before the first fault.",
             remedy: "Give the target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`.",
         }
+        LowLoad "low-load" {
+            kind: UnmetDemand,
+            meaning: "Less than half of a workload's load succeeded outside the faults.",
+            remedy: "Follow the quoted error, lower `rate`, or add `clients`.",
+        }
+        OperationUnused "operation-unused" {
+            kind: UnmetDemand,
+            meaning: "The workload asks for deletes or compare-and-sets, but none succeeded.",
+            remedy: "Implement it in the client, or set `delete-ratio` or `cas-ratio` to 0.",
+        }
         UnreachedNode "unreached-node" {
             kind: Symptom,
             meaning: "A subprocess client never reached its node.",
@@ -48,8 +58,8 @@ macro_rules! with_runs {
         NotExercised "not-exercised" {
             kind: UnmetDemand,
             meaning: "What the suite checks never happened.",
-            cases: "`reap-every` needs a collected tombstone, `scale` a join or leave, and `http` a fault that affects \
-                a request.",
+            cases: "`reap-every` needs a collected tombstone, `scale` a join or leave, `abandon` an abandoned update, \
+                and `http` a fault that affects a request.",
             remedy: "Run longer, with a load and faults that cause it.",
         }
         NotRecovered "not-recovered" {
@@ -104,6 +114,11 @@ macro_rules! with_runs {
             kind: UnmetDemand,
             meaning: "The `leader` check never passed, or was too slow for `must-elect-within`.",
             remedy: "Fix the check, or use a less busy machine.",
+        }
+        SeveralLeaders "several-leaders" {
+            kind: Symptom,
+            meaning: "Connected nodes each passed the `leader` check for more than five seconds.",
+            remedy: "Fix the check if only one of them leads. With `must-elect-within`, this is a violation.",
         }
         NodeKeepsExiting "node-keeps-exiting" {
             kind: Symptom,

@@ -9,10 +9,10 @@ fn runner() -> Runner {
 #[test]
 fn a_reload_loses_increments() -> anyhow::Result<()> {
     let run = runner().run("tests/reload.yaml", 1)?;
-    let violation = run.findings.iter().find(|it| it.verdict == Verdict::Invalid);
+    let violation = run.findings.iter().find(|it| it.verdict() == Verdict::Invalid);
     assert!(violation.is_some_and(|it| it.uses_custom_model()), "{run}");
     let logged = run.findings.iter().find(|it| it.checker == "assertions");
-    assert!(logged.is_some_and(|it| it.verdict == Verdict::Invalid), "{run}");
+    assert!(logged.is_some_and(|it| it.verdict() == Verdict::Invalid), "{run}");
     println!("{run}");
     Ok(())
 }

@@ -38,6 +38,9 @@ pub struct Commands {
     /// Causes that are reported as known, and do not fail the job.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known_failures: Vec<KnownFailure>,
+    /// The gaps that are accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waive: Vec<checker::Waiver>,
 }
 
 /// A script for `sh -e`, or a program with its arguments.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
-use checker::Reason;
+use checker::{Gap, Reason};
 use itertools::Itertools as _;
 use results::printable::one_line;
 use sandbox::disk::recording::RecorderOptions;
@@ -145,9 +145,9 @@ impl CommandSubject {
         }
         if !files.is_empty() {
             let names = files.iter().take(OUTSIDE_FILES_MAX).map(|it| it.display()).join(", ");
-            recorded.not_checked.push(format!(
+            recorded.gaps.push(Gap::scope(format!(
                 "files outside $DATA that the workload opened for writing, such as {names}"
-            ));
+            )));
         }
         Ok(())
     }
@@ -156,21 +156,21 @@ impl CommandSubject {
         recorded.can_crash_recovery =
             self.commands.crash_recovery != Some(false) && self.read("")?.is_none();
         recorded.is_repeatable = self.commands.write.is_none() || self.read_write_read()?.is_none();
-        let limits = [
-            (
-                !recorded.is_repeatable,
-                "crashes during and after `write`, because it fails when it is repeated",
-            ),
-            (self.position == 0, "durability, because the workload printed no acknowledgement"),
-            (self.commands.write.is_none(), "writes after a recovery; add a `write` command"),
-            (
-                !recorded.can_crash_recovery,
-                "crashes during and after a recovery: `crash-recovery` is off, or the check fails when it is repeated",
-            ),
+        let unrepeatable = |what| {
+            Gap::from(
+                Reason::UnrepeatableCommand.because(format!("{what} fails when it is repeated")),
+            )
+        };
+        let gaps = [
+            (!recorded.is_repeatable).then(|| unrepeatable("`write`")),
+            (self.position == 0).then(|| Gap::scope("durability, because the workload printed no acknowledgement")),
+            self.commands.write.is_none().then(|| Gap::scope("writes after a recovery; add a `write` command")),
+            (!recorded.can_crash_recovery).then(|| match self.commands.crash_recovery {
+                Some(true) => unrepeatable("the check"),
+                _ => Gap::scope("crashes during and after a recovery: `crash-recovery` is off, or the check fails when it is repeated"),
+            }),
         ];
-        recorded.not_checked.extend(
-            limits.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).to_owned()),
-        );
+        recorded.gaps.extend(gaps.into_iter().flatten());
         Ok(())
     }
 }

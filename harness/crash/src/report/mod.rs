@@ -8,7 +8,9 @@ use std::path::Path;
 
 use anyhow::Result;
 use askama::Template;
-use checker::{Anomaly, Finding, Reason, Undecided, Verdict, WaiverSyntax};
+use checker::{
+    Anomaly, Finding, Gap, GapKind, Reason, Ruling, Verdict, Waived, Waiver, WaiverSyntax,
+};
 use results::known::{KnownFailure, KnownOutcome};
 use results::printable::{for_log, one_line};
 use results::{Style, write_report};
@@ -27,8 +29,6 @@ const ROWS_MAX: usize = 24;
 pub struct Report {
     pub(crate) version: u32,
     pub(crate) suite: String,
-    /// Set when the report is written.
-    pub(crate) verdict: Option<Verdict>,
     pub(crate) fault: Fault,
     pub(crate) model: Model,
     /// What the search is doing, for its status line.
@@ -49,12 +49,10 @@ pub struct Report {
     pub(crate) causes: Vec<Cause>,
     #[serde(skip)]
     pub(crate) known_failures: Vec<KnownFailure>,
-    /// Set when the report is written.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) known: Option<KnownOutcome>,
-    #[serde(serialize_with = "as_sentences")]
-    pub(crate) unknown: BTreeSet<Undecided>,
-    pub(crate) not_checked: BTreeSet<String>,
+    #[serde(skip)]
+    pub(crate) gaps: BTreeSet<Gap>,
+    #[serde(skip)]
+    pub(crate) waivers: Vec<Waiver>,
     /// By the shape of an operation or file.
     pub(crate) coverage: BTreeMap<String, Coverage>,
 }
@@ -77,14 +75,11 @@ pub(crate) struct Coverage {
     states: Count,
 }
 
-fn as_sentences<S: serde::Serializer>(
-    gaps: &BTreeSet<Undecided>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(gaps.iter().map(ToString::to_string))
-}
-
 impl Report {
+    pub(crate) fn add_gap(&mut self, gap: impl Into<Gap>) {
+        self.gaps.insert(gap.into());
+    }
+
     /// Adds points and states that there are to check.
     pub(crate) fn plan(&mut self, shape: String, points: usize, states: usize) {
         let row = self.coverage.entry(shape).or_default();
@@ -168,10 +163,7 @@ impl Report {
         }
         text.extend(self.known_lines().iter().map(|it| style.wrap("", it)));
         text.extend(self.suggestion().map(|it| it + "\n"));
-        text.extend(self.not_checked.iter().map(|it| style.wrap("Not checked: ", it)));
-        text.extend(self.unknown.iter().map(|it| style.wrap("Unknown: ", &it.to_string())));
-        text += results::gaps::remedies_text(&self.undecided(), WaiverSyntax::Option, style)
-            .trim_start();
+        text += &results::gaps::text(&self.ruling(), WaiverSyntax::Option, style);
         let remark = if self.conclusion() == self.verdict() {
             String::new()
         } else {
@@ -180,56 +172,91 @@ impl Report {
         text + &style.wrap("Verdict ", &format!("{}{remark}; {}", self.verdict(), self.effort()))
     }
 
-    /// Returns why the conclusion is unknown, if it is.
-    pub(crate) fn undecided(&self) -> Vec<Undecided> {
-        match self.conclusion() {
-            Verdict::Unknown if self.unknown.is_empty() => {
-                vec![Reason::NotExercised.because("no state was checked")]
-            }
-            Verdict::Unknown => self.unknown.iter().cloned().collect(),
-            Verdict::Valid | Verdict::Invalid => Vec::new(),
+    /// Returns the result on everything but the known failures.
+    pub(crate) fn ruling(&self) -> Ruling {
+        let is_violated = self.violations().next().is_some();
+        let is_explained = is_violated || self.gaps.iter().any(|it| it.kind() != GapKind::Scope);
+        let idle = (self.states.checked == 0 && !is_explained)
+            .then(|| Reason::NotExercised.because("no state was checked").into());
+        Ruling::of(is_violated, self.gaps.iter().cloned().chain(idle), &self.waivers)
+    }
+
+    /// Returns the result of the search itself, whose violations are reported apart.
+    pub(crate) fn coverage_ruling(&self) -> Ruling {
+        let mut ruling = self.ruling();
+        if std::mem::take(&mut ruling.is_violated) {
+            // The search ends early then.
+            ruling.not_checked.extend(ruling.undecided.drain(..).map(|it| it.to_string()));
         }
+        ruling
+    }
+
+    fn gap_lines(&self) -> Vec<String> {
+        results::gaps::lines(&self.ruling(), WaiverSyntax::Option)
     }
 
     fn findings(&self) -> Vec<Finding> {
+        let Ruling { undecided, waived, not_checked, .. } = self.coverage_ruling();
+        let details = undecided.iter().map(|it| it.detail.clone());
+        let limits = not_checked.iter().map(|it| format!("Not checked: {it}"));
         let summary =
-            self.unknown.iter().fold(self.effort(), |text, why| format!("{text}. {}", why.detail));
-        let summary = self
-            .not_checked
-            .iter()
-            .fold(summary, |text, limit| format!("{text}. Not checked: {limit}"));
-        let mut findings = vec![Finding::new("coverage", summary).with_undecided(self.undecided())];
-        for cause in &self.causes {
-            let (heading, text) = (cause.heading(), cause.text(Style::PLAIN));
-            findings.push(match cause.status {
-                Status::Violation => Finding::new(&heading, &text)
-                    .with_anomalies(vec![Anomaly::named(heading, None, Vec::new(), text)]),
-                Status::Known | Status::Accepted => Finding::new(&heading, text),
-                Status::Unconfirmed => {
-                    Finding::of(&heading, Reason::IncompleteRecording.unknown(text.trim_end()))
-                }
-            });
+            itertools::join([self.effort()].into_iter().chain(details).chain(limits), ". ");
+        let coverage = Finding { undecided, waived, ..Finding::new("coverage", summary) };
+        [coverage].into_iter().chain(self.causes.iter().map(|it| self.finding(it))).collect()
+    }
+
+    pub(crate) fn finding(&self, cause: &Cause) -> Finding {
+        let (heading, text) = (cause.heading(), cause.text(Style::PLAIN));
+        let mut finding = match cause.status {
+            Status::Violation => Finding::new(&heading, &text)
+                .with_anomalies(vec![Anomaly::named(heading, None, Vec::new(), text)]),
+            Status::Known | Status::Accepted => Finding::new(&heading, text),
+            Status::Unconfirmed => {
+                Finding::of(&heading, Reason::IncompleteRecording.unknown(text.trim_end()))
+            }
+        };
+        finding.waive(&self.waivers);
+        finding
+    }
+
+    fn to_json(&self) -> serde_json::Result<String> {
+        #[derive(Serialize)]
+        struct File<'r> {
+            verdict: Verdict,
+            #[serde(flatten)]
+            report: &'r Report,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            known: Option<KnownOutcome>,
+            unknown: Vec<String>,
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            waived: Vec<Waived>,
+            not_checked: Vec<String>,
         }
-        findings
+        let Ruling { undecided, waived, not_checked, .. } = self.ruling();
+        let unknown = undecided.iter().map(ToString::to_string).collect();
+        let (verdict, known) = (self.verdict(), self.known());
+        serde_json::to_string_pretty(&File {
+            verdict,
+            report: self,
+            known,
+            unknown,
+            waived,
+            not_checked,
+        })
     }
 
     pub(crate) fn write(&mut self, directory: &Path) -> Result<()> {
         if self.fault == Fault::Kill {
-            self.not_checked.insert(
-                "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
-            );
+            self.add_gap(Gap::scope(
+                "missing fsyncs, because a kill loses no write; use --by power-loss",
+            ));
         }
-        self.verdict = Some(self.verdict());
-        self.known = self.known();
         for cause in self.causes.iter().filter(|it| it.directory.exists()) {
             cause.save()?;
         }
         let junit = results::junit_of_findings(&self.suite, self.duration_ms, &self.findings())?;
         write_report(&directory.join("junit.xml"), junit.as_bytes())?;
-        write_report(
-            &directory.join("crash-points.json"),
-            serde_json::to_string_pretty(self)?.as_bytes(),
-        )?;
+        write_report(&directory.join("crash-points.json"), self.to_json()?.as_bytes())?;
         Ok(write_report(
             &directory.join("report.html"),
             for_log(&self.render()?, false).as_bytes(),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use checker::Reason;
+use checker::{Gap, Reason};
 use results::shell_word;
 use sandbox::disk::recording::Snapshot;
 
@@ -133,10 +133,13 @@ impl Trial<'_> {
         match symptom.kind {
             SymptomKind::Detected => report.detected_corruptions += 1,
             SymptomKind::Undecided(reason)
-                if report.unknown.iter().all(|it| it.reason != reason) =>
+                if report
+                    .gaps
+                    .iter()
+                    .all(|it| !matches!(it, Gap::Undecided(it) if it.reason == reason)) =>
             {
                 let why = reason.because(&symptom.summary);
-                report.unknown.insert(why.preceded_by("a state could not be decided: "));
+                report.add_gap(why.preceded_by("a state could not be decided: "));
             }
             _ => {}
         }
@@ -194,10 +197,10 @@ impl Trial<'_> {
         let at = match (index.by_key.get(&key), overflow) {
             (Some(at), _) => *at,
             (None, Some(last)) => {
-                report.not_checked.insert(format!(
+                report.add_gap(Gap::scope(format!(
                     "further causes, whose states are counted with cause {}",
                     last + 1
-                ));
+                )));
                 last
             }
             (None, None) => *index.by_key.entry(key).or_insert(report.causes.len()),
@@ -252,7 +255,7 @@ impl Trial<'_> {
             _ => return,
         };
         cause.status = Status::Unconfirmed;
-        self.search.report().unknown.insert(Reason::IncompleteRecording.because(doubt));
+        self.search.report().add_gap(Reason::IncompleteRecording.because(doubt));
     }
 
     fn save(&self, worker: &mut Worker<'_>, state: Candidate<'_>, cause: &Cause) -> Result<()> {

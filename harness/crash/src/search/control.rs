@@ -63,8 +63,7 @@ impl Trial<'_> {
                 let Some(why) = self.find_unnoticed_loss(worker, run)? else { return Ok(None) };
                 self.search
                     .report()
-                    .unknown
-                    .insert(Reason::WeakCheck.because(format!("{why}. {OPT_OUT}")));
+                    .add_gap(Reason::WeakCheck.because(format!("{why}. {OPT_OUT}")));
             }
         }
         self.check_destroyed(worker, run, files)
@@ -143,7 +142,7 @@ impl Trial<'_> {
                 return Ok(None);
             }
         }
-        self.search.report().unknown.insert(Reason::WeakCheck.because(PASSES_ANYTHING));
+        self.search.report().add_gap(Reason::WeakCheck.because(PASSES_ANYTHING));
         Ok(None)
     }
 }

@@ -77,10 +77,7 @@ impl Trial<'_> {
         let Some(failed) =
             run.recording.operations[..run.facts.restart].iter().position(Operation::has_failed)
         else {
-            self.search
-                .report()
-                .not_checked
-                .insert("fsyncs that did not recur when the workload was repeated".to_owned());
+            self.note_not_checked("fsyncs that did not recur when the workload was repeated");
             return Ok(());
         };
         self.search.report().distinct_states += 1;

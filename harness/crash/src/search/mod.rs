@@ -79,6 +79,8 @@ pub struct Options {
     pub accepts_first_start: bool,
     /// The failures that neither end the search nor fail the job.
     pub known_failures: Vec<KnownFailure>,
+    /// The gaps that are accepted.
+    pub waivers: Vec<checker::Waiver>,
     /// The number of workers.
     pub jobs: usize,
     /// The largest size of a recording.
@@ -126,6 +128,7 @@ impl<'a> Search<'a> {
             fault,
             model,
             known_failures: options.known_failures.clone(),
+            waivers: options.waivers.clone(),
             ..Report::default()
         };
         let (scratch, start) = (Scratch::create(&options.home)?, Instant::now());
@@ -161,7 +164,7 @@ impl<'a> Search<'a> {
             Err(error) if error.is::<Stopped>() && trial.is_past_required() => {}
             Err(error) if error.is::<Stopped>() => {
                 let why = "it was stopped before the required states were checked; raise --time-limit, or lower --depth";
-                self.report().unknown.insert(Reason::TimeLimit.because(why));
+                self.report().add_gap(Reason::TimeLimit.because(why));
             }
             // A violation counts, whatever goes wrong later.
             Err(error) if self.has_violation() => {

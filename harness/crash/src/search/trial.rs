@@ -106,7 +106,7 @@ impl<'a> Trial<'a> {
             self.seed, options.suite
         ));
         let (run, mut recorder) = self.record(None)?;
-        self.search.report().not_checked.extend(run.facts.not_checked.iter().cloned());
+        self.search.report().gaps.extend(run.facts.gaps.iter().cloned());
         run.write_trace(&options.home.join(format!("trace-{}.txt", self.seed)))?;
         self.has_large_files = run.recording.base_bytes() >= large_files::BYTES_MIN;
         let mut worker = self.take_worker()?;
@@ -115,8 +115,11 @@ impl<'a> Trial<'a> {
             known => known,
         };
         if let Some(why) = unknown {
-            self.search.report().unknown.insert(why);
-            return Ok(());
+            let is_waived = options.waivers.iter().any(|it| it.covers(&why));
+            self.search.report().add_gap(why);
+            if !is_waived {
+                return Ok(());
+            }
         }
         lock(&self.idle).push(worker);
         self.report_restart(&run, &mut recorder, None)?;
@@ -258,13 +261,13 @@ impl<'a> Trial<'a> {
     }
 
     pub(super) fn note_not_checked(&self, limit: &str) {
-        self.search.report().not_checked.insert(limit.to_owned());
+        self.search.report().add_gap(checker::Gap::scope(limit));
     }
 
     /// Makes the verdict unknown, because there is nothing to enumerate.
     pub(super) fn report_no(&self, what: &str) {
         let why =
             format!("the program made no matching {what}; check that it writes to {{{{data}}}}");
-        self.search.report().unknown.insert(Reason::DataOutsideDisk.because(why));
+        self.search.report().add_gap(Reason::DataOutsideDisk.because(why));
     }
 }

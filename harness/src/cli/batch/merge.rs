@@ -12,7 +12,7 @@ use crate::cli::withhold::protect_results;
 use crate::cli::{
     Failure, command_name, default_runs, github, print_error, without_repeated_causes,
 };
-use crate::trials::batch::{Record, claim, fail_if_not_checked, records};
+use crate::trials::batch::{Record, claim, records};
 use crate::trials::explore::Parts;
 use crate::trials::home;
 
@@ -74,15 +74,6 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     }
     for home in whole.explorations.iter().map(|it| &it.home) {
         protect_results(home, &default_runs(), options.include_secrets)?;
-    }
-    if options.fail_on_not_checked {
-        let united = whole.explorations.iter_mut().flat_map(|it| &mut it.cases);
-        whole
-            .calls
-            .iter_mut()
-            .flat_map(|call| &mut call.runs)
-            .chain(united)
-            .for_each(fail_if_not_checked);
     }
     whole.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {

@@ -32,7 +32,7 @@ pub(super) fn enumerate(
         }
     }
     let verdict =
-        tally.verdict().max(if result.is_ok() { Verdict::Valid } else { Verdict::Unknown });
+        if result.is_ok() { tally.verdict() } else { tally.verdict().max(Verdict::Unknown) };
     if let Some(worst) = tally.worst() {
         let mut scope = enumeration.executor.scope();
         // Attempts that were repeated do not count.
@@ -89,8 +89,7 @@ fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Report
         tally.trials.len(),
         tally.seen.values().sum::<u64>()
     ));
-    let mut case =
-        Run { details: tally.table(), scope, ..reporter.case(suite, "coverage", Verdict::Valid) };
+    let mut case = reporter.table(suite, &tally.table(), scope);
     case.set_known(tally.known().as_ref());
     reporter.add(case);
 }

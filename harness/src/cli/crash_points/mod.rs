@@ -14,7 +14,7 @@ use sandbox::disk::recording::Model;
 pub(super) use self::recorded::{enter_sandbox, failure, worker};
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
-use super::result::{Reporter, ResultOptions};
+use super::result::{Reporter, ResultOptions, WaiveOption};
 use super::snapshot::{Form, Origin, SnapshotOptions};
 use super::{Failure, command_name, print_error};
 use crate::cluster::network_mode::NetworkMode;
@@ -121,6 +121,8 @@ pub(crate) struct CrashPointsArguments {
     #[command(flatten)]
     result: ResultOptions,
     #[command(flatten)]
+    waive: WaiveOption,
+    #[command(flatten)]
     snapshot: SnapshotOptions,
 }
 
@@ -147,6 +149,7 @@ impl CrashPointsArguments {
             has_call_stacks: !self.no_call_stacks,
             accepts_first_start: self.accept_first_start_failures,
             known_failures: Vec::new(),
+            waivers: self.waive.waivers.clone(),
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
             limit_bytes: self.trace_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
@@ -158,6 +161,7 @@ impl CrashPointsArguments {
     /// Returns the suite with one `crash-point` as its only fault, and that fault.
     fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
         let mut suite = load_suite(name)?;
+        suite.waive.extend_from_slice(&self.waive.waivers);
         let own = suite.faults.drain(..).find_map(|fault| match fault {
             FaultSpec::CrashPoint(spec) => Some(spec),
             _ => None,
@@ -243,6 +247,7 @@ fn test_commands(
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
+    options.waivers.extend_from_slice(&commands.waive);
     recorded::enter_sandbox(None)?;
     let executor = arguments.execution.executor(NetworkMode::default())?;
     options.jobs = executor.jobs.unwrap_or(options.jobs);
@@ -266,6 +271,7 @@ fn test_server(
     let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
+    options.waivers.clone_from(&suite.waive);
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
     let live_reason =
         if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };

@@ -279,7 +279,7 @@ impl Launch<'_> {
             reporter.exit_code = Some(if is_violated { invalid } else { command_code });
             return invalid;
         }
-        if !is_checked && !self.arguments.result.fail_on_not_checked {
+        if !is_checked {
             reporter.exit_code = Some(0);
             if verdict_code == invalid {
                 print_error(

@@ -22,9 +22,6 @@ pub(crate) struct ResultOptions {
     /// Short for --output json
     #[arg(long, conflicts_with = "output", help_heading = HEADING)]
     pub(crate) json: bool,
-    /// Exit with 2 (unknown) if anything is listed as not checked
-    #[arg(long, help_heading = HEADING)]
-    pub(crate) fail_on_not_checked: bool,
     /// Leave histories and data that hold a secret in --results
     #[arg(long, requires = "results", help_heading = HEADING)]
     pub(crate) include_secrets: bool,

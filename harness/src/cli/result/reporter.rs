@@ -48,7 +48,7 @@ impl Reporter {
         if output != Output::Text {
             console::reserve_standard_output();
         }
-        let mut recorder = Recorder::new(&invocation::arguments(), options.fail_on_not_checked);
+        let mut recorder = Recorder::new(&invocation::arguments());
         if let Some(directory) = &options.results {
             recorder.claim(directory).map_err(Failure::usage)?;
         }
@@ -118,8 +118,16 @@ impl Reporter {
     /// Adds a case with the `text` that sums up the other cases, and the `scope` of their runs.
     pub(crate) fn add_table(&mut self, suite: &str, text: &str, scope: &Scope) {
         if !self.recorder.call.runs.is_empty() {
-            let case = self.case(suite, "coverage", Verdict::Valid);
-            self.add(Run { details: text.to_owned(), scope: scope.clone(), ..case });
+            self.add(self.table(suite, text, scope.clone()));
+        }
+    }
+
+    /// Returns the case that [`Reporter::add_table`] adds. The other cases have all violations and gaps.
+    pub(crate) fn table(&self, suite: &str, text: &str, scope: Scope) -> Run {
+        Run {
+            details: text.to_owned(),
+            scope,
+            ..self.case(suite, "coverage", Verdict::of(false, &[]))
         }
     }
 

@@ -158,7 +158,6 @@ impl SnapshotOptions {
         let mut case = reporter.case(suite, &format!("snapshot {}", file.name), comparison.verdict);
         for mut run in runs {
             comparison.apply_to(&mut run);
-            // This applies --fail-on-not-checked again.
             reporter.add(run);
         }
         case.scope.not_checked = comparison.not_checked;

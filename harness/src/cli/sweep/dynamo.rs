@@ -77,7 +77,8 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, home).map_err(Failure::harness)?;
     tradeoffs.write(&sweep, &samples, home).map_err(Failure::harness)?;
     let gaps = tradeoffs.gaps();
-    let completeness = if gaps.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+    let missing = gaps.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
+    let completeness = Verdict::of(false, &missing);
     reporter.add(Run {
         message: gaps.join(" "),
         ..reporter.case(SUITE, "recommendations", completeness)

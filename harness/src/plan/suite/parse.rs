@@ -42,6 +42,7 @@ impl Suite {
         known_failures::strip_keyspace_prefixes(&mut suite);
         validate(&suite)
             .and_then(|()| known_failures::validate(&suite))
+            .and_then(|()| suite.validate_election_deadline())
             .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         suite.cluster.unset_defaults_of_target();
         suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();

@@ -53,6 +53,14 @@ impl Rate {
         Some(format!("must be at least {LOWEST} operations per second, not {wrong}"))
     }
 
+    /// Returns the lowest rate of all times.
+    pub(crate) fn lowest(&self) -> f64 {
+        match self {
+            Rate::Constant(rate) => *rate,
+            Rate::Ramp(ramp) => ramp.values().copied().fold(f64::INFINITY, f64::min),
+        }
+    }
+
     /// Returns the highest rate of all times.
     pub(crate) fn highest(&self) -> f64 {
         match self {
@@ -84,17 +92,6 @@ impl Rate {
             (now, left) = (end, left - operations);
         }
         now + Duration::from_secs_f64(left / self.at(now))
-    }
-
-    /// Returns how many operations are due in the first `length` of the run.
-    pub(crate) fn operations_in(&self, length: Duration) -> f64 {
-        let (mut now, mut operations) = (Duration::ZERO, 0.0);
-        for end in self.turns().filter(|it| *it < length).chain([length]) {
-            let seconds = end.saturating_sub(now).as_secs_f64();
-            operations += f64::midpoint(self.at(now), self.at(end)) * seconds;
-            now = end;
-        }
-        operations
     }
 
     /// Returns the times at which the rate begins to change in another way.
@@ -184,13 +181,6 @@ mod tests {
         near("{ 10s: 10, 30s: 50, 40s: 50, 40.001s: 10 }", [10, 20, 40, 50, 10, 10]);
         // A client that waits for a low rate must notice that the rate rises meanwhile.
         near("{ 0s: 0.001, 10s: 0.001, 20s: 40 }", [0, 20, 40, 40, 40, 40]);
-    }
-
-    #[test]
-    fn the_operations_of_a_period_follow_the_ramp() {
-        for (text, expected) in [("20", 400), ("{ 0s: 10, 10s: 30, 30s: 10 }", 450)] {
-            assert_eq!(rate(text).operations_in(Duration::from_secs(20)).round() as u32, expected);
-        }
     }
 
     #[test]

@@ -62,11 +62,30 @@ impl Suite {
 
     /// Returns `must-elect-within`, if a run can observe its leaders.
     pub(crate) fn election_deadline(&self) -> Option<Duration> {
-        self.must_elect_within.filter(|_| {
-            self.cluster.nodes > 1
-                && self.cluster.supports(Capability::Leader)
-                && !self.faults.iter().any(|it| it.has(Tag::BlocksClients))
-        })
+        self.must_elect_within.filter(|_| self.obstacle_to_elections().is_none())
+    }
+
+    /// Refuses a deadline for elections that no run could check.
+    pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
+        match self.must_elect_within.and(self.obstacle_to_elections()) {
+            Some(why) => Err(ValidationError::at(
+                steps!["must-elect-within"],
+                format!("cannot be checked {why}"),
+            )
+            .help("change that, or remove this key")),
+            None => Ok(()),
+        }
+    }
+
+    fn obstacle_to_elections(&self) -> Option<&'static str> {
+        if !self.cluster.supports(Capability::Leader) {
+            Some("without a `leader` check in the target")
+        } else if self.cluster.nodes < 2 {
+            Some("with one node")
+        } else {
+            let blocks_checks = self.faults.iter().any(|it| it.has(Tag::BlocksClients));
+            blocks_checks.then_some("beside a fault that blocks clients, and so the `leader` check")
+        }
     }
 
     /// Returns how long a node may leave the final reads unanswered, unless its clients are slow.

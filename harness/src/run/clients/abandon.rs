@@ -75,14 +75,15 @@ impl Abandonment {
         }
     }
 
-    /// Lists as not checked each workload that should have abandoned updates, and has not.
+    /// Records a gap for each workload that should have abandoned updates, and has not.
     pub(crate) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> anyhow::Result<()> {
         for (load, state) in plan.suite.workloads.iter().zip(&self.0) {
             if load.abandon.is_some_and(|share| share > 0.0) && !state.has_abandoned.load(Relaxed) {
                 let keyspace = load.workload.keyspace();
-                recorder.gap(checker::Gap::scope(format!(
-                    "{keyspace}: abandoned updates, because there were none"
-                )))?;
+                recorder.gap(
+                    checker::Reason::NotExercised
+                        .because(format!("no update of {keyspace} was abandoned")),
+                )?;
             }
         }
         Ok(())

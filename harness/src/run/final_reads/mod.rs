@@ -66,10 +66,7 @@ pub(crate) async fn read_final_state(
     let history = run.recorder.history()?;
     for workload in &run.clients.workloads {
         record_early_faults(run, &**workload, &history)?;
-        workload
-            .not_checked(&history)
-            .iter()
-            .try_for_each(|it| run.recorder.gap(checker::Gap::scope(it)))?;
+        workload.gaps(&history).into_iter().try_for_each(|it| run.recorder.gap(it))?;
     }
     advise_on_local_reads(run, &history);
     record_refusals(run, &history, before.ledger().entries().len())?;

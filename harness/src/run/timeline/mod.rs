@@ -5,12 +5,13 @@
 //! continue until the cluster has served them for the length of the phase `recovery`.
 
 pub(crate) mod container_workloads;
+mod cpu_share;
 mod live;
 mod quiet_periods;
 mod recovery_gate;
 mod recovery_phase;
 mod scaling;
-mod sent_load;
+mod served_load;
 mod template_choice;
 pub(crate) mod warm_up;
 
@@ -35,11 +36,12 @@ use crate::run::supervisor::crash_loops::StabilityWatch;
 use crate::run::supervisor::leader_changes::LeaderChanges;
 use crate::run::supervisor::machine_load::MachineLoad;
 use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::run::timeline::cpu_share::CpuShare;
 use crate::run::timeline::live::Controller;
 use crate::run::timeline::quiet_periods::QuietPeriods;
 use crate::run::timeline::recovery_gate::RecoveryGate;
 use crate::run::timeline::scaling::Scaling;
-use crate::run::timeline::sent_load::LoadWatch;
+use crate::run::timeline::served_load::WorkingTime;
 use crate::run::timeline::warm_up::WarmUp;
 
 /// Interval between two checks while a fault waits for operations or a scenario runs.
@@ -90,7 +92,7 @@ pub(crate) async fn run_timeline(
         seat.paused = Some(supervisor.nemesis.paused_clients());
     }
     let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
-    let load = LoadWatch::start(recorder);
+    let (cpu, began) = (CpuShare::start(), recorder.clock().now());
     let start = Instant::now();
     let open = OpenLoops::new(plan, start, recorder.clock())?;
     let mut work = Work {
@@ -124,7 +126,7 @@ pub(crate) async fn run_timeline(
         work.await_stable_nodes().await?;
     }
     run.phase(Phase::Over.name())?;
-    let end = Instant::now();
+    let (end, period) = (Instant::now(), began..recorder.clock().now());
     let generators = work.stop().await?;
     // Only the time that clients have waited in vain counts against `timeouts.recovery`.
     if has_recovered {
@@ -134,9 +136,10 @@ pub(crate) async fn run_timeline(
     }
     open.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
     machine.record(delays.finish().await?, recorder)?;
-    if let Some(gap) = load.gap(plan, machine.period(), recorder) {
-        recorder.gap(checker::Gap::scope(&gap))?;
-    }
+    let serves_again = has_recovered && plan.suite.expects_recovery();
+    let recovery = if serves_again { plan.suite.phases.recovery } else { Duration::ZERO };
+    let was_crowded_out = cpu.was_crowded_out(machine.period());
+    WorkingTime { period, recovery, was_crowded_out }.record_gaps(plan, recorder)?;
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
     }

@@ -18,8 +18,6 @@ pub(crate) struct Explored {
     /// Equal for the shards that divide the same runs.
     pub(crate) round: String,
     pub(crate) shard: Shard,
-    #[serde(default)]
-    pub(crate) fails_on_not_checked: bool,
 }
 
 /// An exploration that a merge has united. In reports, its cases replace those of its calls.

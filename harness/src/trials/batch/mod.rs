@@ -33,7 +33,7 @@ use directory::{attempt_directory, run_directory};
 pub(crate) use directory::{claim, ensure_unused, records};
 pub(crate) use explored::{Explored, MergedExploration};
 pub(crate) use record::Record;
-pub(crate) use recorder::{Recorder, fail_if_not_checked};
+pub(crate) use recorder::Recorder;
 pub(crate) use selection::{Selection, Shard};
 
 use crate::plan::Plan;
@@ -209,9 +209,6 @@ impl Batch {
     /// Saves the result of a run, and only then removes its directory.
     fn finish_run(&self, recorder: &mut Recorder, index: usize) -> Result<()> {
         let runs = &mut recorder.call.runs;
-        if recorder.fails_on_not_checked {
-            fail_if_not_checked(&mut runs[index]);
-        }
         let status = runs[index].status;
         let detailed = || runs.iter().filter(|run| run.status == status && !run.details.is_empty());
         let is_new =

@@ -18,10 +18,13 @@ use serde::{Deserialize, Serialize};
 
 use super::call::Call;
 use super::explored::MergedExploration;
-use super::recorder::fail_if_not_checked;
 use super::standing;
 
 /// The version of the file format.
+///
+/// Format 2 added calls without a selection, errors and known failures, format 3 the status `passed`, and format 4
+/// the shards of explorations and the variables of a batch. These fields have defaults. Format 5 renamed faults and
+/// anomalies, which `results` migrates.
 const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
@@ -56,12 +59,7 @@ impl Record {
             (1..=FORMAT).contains(&format),
             "it has format {format}, and this schism reads formats up to {FORMAT}: upgrade it"
         );
-        let mut record = if format < FORMAT {
-            crate::migration::batch::parse(text)
-        } else {
-            serde_json::from_str::<Record>(text)
-        }
-        .context("it is corrupted")?;
+        let mut record: Record = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
         for call in &mut record.calls {
             call.validate()?;
@@ -88,13 +86,8 @@ impl Record {
 
     /// Adds an exploration that was united from the files of some calls.
     pub(crate) fn add_exploration(&mut self, mut united: MergedExploration) {
-        let mut parts = self.calls.iter().filter_map(|it| it.exploration.as_ref());
-        let is_strict = parts.any(|it| it.fails_on_not_checked && united.calls.contains(&it.id));
         for case in &mut united.cases {
             case.command = Some("explore".to_owned());
-            if is_strict {
-                fail_if_not_checked(case);
-            }
         }
         self.explorations.push(united);
     }

@@ -6,7 +6,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf, absolute};
 
 use anyhow::Result;
-use results::batch::{Run, Status};
+use results::batch::Run;
 
 use super::call::Call;
 use super::directory::claim;
@@ -16,7 +16,6 @@ use super::record::Record;
 /// A call, and the directories in which it is recorded.
 pub(crate) struct Recorder {
     pub(crate) call: Call,
-    pub(super) fails_on_not_checked: bool,
     /// A directory for this result alone, with its lock.
     claimed: Option<(Location, File)>,
     /// A directory in which the command writes reports of its own.
@@ -41,13 +40,8 @@ impl Location {
 }
 
 impl Recorder {
-    pub(crate) fn new(arguments: &str, fails_on_not_checked: bool) -> Recorder {
-        Recorder {
-            call: Call::start(secrets::mask(arguments)),
-            fails_on_not_checked,
-            claimed: None,
-            shared: None,
-        }
+    pub(crate) fn new(arguments: &str) -> Recorder {
+        Recorder { call: Call::start(secrets::mask(arguments)), claimed: None, shared: None }
     }
 
     /// Records the call in `directory`, which must not hold another result.
@@ -68,8 +62,7 @@ impl Recorder {
 
     /// Records which part of an exploration the call is.
     pub(crate) fn set_exploration(&mut self, part: Explored) -> Result<()> {
-        self.call.exploration =
-            Some(Explored { fails_on_not_checked: self.fails_on_not_checked, ..part });
+        self.call.exploration = Some(part);
         self.save()
     }
 
@@ -83,9 +76,6 @@ impl Recorder {
     }
 
     pub(crate) fn add(&mut self, mut run: Run) {
-        if self.fails_on_not_checked {
-            fail_if_not_checked(&mut run);
-        }
         // Reports shorten and wrap these, after which a secret may not be recognized.
         for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
             *text = secrets::mask(text);
@@ -117,14 +107,5 @@ impl Recorder {
             self.record_in(directory).save(directory, wanted)?;
         }
         Ok(())
-    }
-}
-
-/// Makes a successful run unknown if it lists anything as not checked.
-pub(crate) fn fail_if_not_checked(run: &mut Run) {
-    if run.status.is_success() && !run.scope.not_checked.is_empty() {
-        run.status = Status::Unknown;
-        run.message =
-            format!("Not checked (--fail-on-not-checked): {}.", run.scope.not_checked.join("; "));
     }
 }

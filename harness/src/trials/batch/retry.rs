@@ -14,14 +14,26 @@ pub(super) fn is_transient(
 ) -> bool {
     let is_not_the_server = |reason| match reason {
         // A fault that was cancelled or failed may have waited for the server in vain, such as for a leader.
-        Reason::FaultWithoutEffect | Reason::FaultNotScheduled => {
-            faults.iter().all(|it| it.begin.is_some() && it.incomplete().is_none())
-        }
+        Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|it| {
+            it.begin.is_some()
+                && it.incomplete().is_none()
+                && (it.took_effect || has_only_missed(it, faults))
+        }),
         Reason::Starved | Reason::FinalReadsCutShort => had_light_load,
         _ => false,
     };
     Verdict::worst(findings.iter().map(|it| it.verdict())) == Verdict::Unknown
         && findings.iter().flat_map(Finding::reasons).all(is_not_the_server)
+}
+
+/// Whether a `fault` without effect is no sign that the server had stopped sending or writing. A later one in the same
+/// place shows that it had not, and a command brings its own evidence.
+fn has_only_missed(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
+    let place = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
+    fault.kind == "command"
+        || all
+            .iter()
+            .any(|it| it.took_effect && it.begin > fault.begin && place(it) == place(fault))
 }
 
 #[cfg(test)]
@@ -55,19 +67,32 @@ mod tests {
         ));
     }
 
+    fn fault(kind: &str, node: &str, begin: Option<u64>, took_effect: bool) -> FaultWindow {
+        let fault = serde_json::json!({
+            "fault": 1, "kind": kind, "nodes": [node], "description": "", "evidence": {},
+            "begin": begin, "recalled": 9, "end": 9, "took_effect": took_effect,
+        });
+        serde_json::from_value(fault).unwrap()
+    }
+
+    fn is_retried(faults: &[FaultWindow]) -> bool {
+        is_transient(&[unknown(Reason::FaultWithoutEffect)], faults, true)
+    }
+
     #[test]
     fn a_fault_that_never_began_rules_a_retry_out() {
-        let is_retried = |begin: Option<u64>| {
-            let fault = serde_json::json!({
-                "fault": 1, "kind": "kill", "nodes": [], "description": "", "evidence": {},
-                "begin": begin, "recalled": 2, "end": 2, "took_effect": false,
-            });
-            is_transient(
-                &[unknown(Reason::FaultWithoutEffect)],
-                &[serde_json::from_value(fault).unwrap()],
-                true,
-            )
-        };
-        assert!(is_retried(Some(1)) && !is_retried(None));
+        assert!(is_retried(&[fault("command", "n1", Some(1), false)]));
+        assert!(!is_retried(&[fault("command", "n1", None, false)]));
+    }
+
+    #[test]
+    fn a_server_that_fell_silent_rules_a_retry_out() {
+        for kind in ["partition", "disk"] {
+            let idle = || fault(kind, "n1", Some(5), false);
+            assert!(!is_retried(&[idle()]));
+            assert!(!is_retried(&[fault(kind, "n1", Some(1), true), idle()]));
+            assert!(!is_retried(&[idle(), fault(kind, "n2", Some(7), true)]));
+            assert!(is_retried(&[idle(), fault(kind, "n1", Some(7), true)]));
+        }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use checker::notes::{Limits, RunNote as _};
-use checker::{History, Reason};
+use checker::{Gap, History, Reason};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
@@ -63,7 +63,7 @@ impl Server {
         (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
         facts.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
-        facts.not_checked.extend(limits.flat_map(|it| it.not_checked));
+        facts.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
         self.require_update(setup, &mut facts)?;
         self.require_data_on_disk(&mut facts)?;
         self.session.disconnect();
@@ -115,9 +115,9 @@ impl Server {
                 Reason::CommandUnfinished
                     .because(format!("the command failed, or outlasted --window: {it:#}"))
             });
-            facts.not_checked.push(
-                "file operations long after the command's exit, such as background work".to_owned(),
-            );
+            facts.gaps.push(Gap::scope(
+                "file operations long after the command's exit, such as background work",
+            ));
         }
         workers.finish().await?;
         let events = [&self.session.events, recorder.history()?.events()].concat();
@@ -152,10 +152,10 @@ impl Server {
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"
             )));
         }
-        facts.not_checked.extend(
+        facts.gaps.extend(
             location
                 .written_elsewhere
-                .map(|it| format!("files outside {{{{data}}}}, such as {it}")),
+                .map(|it| Gap::scope(format!("files outside {{{{data}}}}, such as {it}"))),
         );
         Ok(())
     }

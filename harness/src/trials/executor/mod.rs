@@ -50,6 +50,8 @@ pub(crate) struct Executor {
     pub(crate) options: Vec<String>,
     /// Whether to measure the load that the servers of each run cause.
     pub(crate) measures_load: bool,
+    /// Waivers that are added to each plan.
+    waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
     stopped: Arc<OnceLock<(Stop, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
@@ -71,6 +73,10 @@ impl Executor {
             deadline: time_limit.and_then(|limit| Instant::now().checked_add(limit)),
             ..Executor::default()
         })
+    }
+
+    pub(crate) fn with_waivers(self, waivers: &[checker::Waiver]) -> Executor {
+        Executor { waivers: waivers.to_vec(), ..self }
     }
 
     /// Returns the largest number of tasks that ran at once.
@@ -186,7 +192,9 @@ impl Executor {
 
     /// Runs `plan` to its verdict, with `directory` as its run directory.
     pub(crate) fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<Outcome> {
-        self.run(&Job::of_plan(plan, directory, "")?)?.outcome()
+        let mut plan = plan.clone();
+        plan.suite.waive.extend_from_slice(&self.waivers);
+        self.run(&Job::of_plan(&plan, directory, "")?)?.outcome()
     }
 
     /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the failure with

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use checker::{Finding, Verdict};
+use checker::Verdict;
 use results::batch::Scope;
 use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
@@ -48,8 +48,19 @@ impl Attempt {
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
-        if let Some(Finding { checker, summary, .. }) = reason {
-            return self.count_undecided(checker, format!("{checker}: {summary}"), explorer, state);
+        let unexpected = unlisted.iter().filter(|it| !Undecided::is_expected(&it.checker));
+        if let Some(gap) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
+            return self.count_undecided(
+                gap.reason.name(),
+                gap.to_string(),
+                Some(gap),
+                explorer,
+                state,
+            );
+        }
+        if let Some(it) = reason {
+            let why = format!("{}: {}", it.checker, it.summary_with_reasons());
+            return self.count_undecided(&it.checker, why, None, explorer, state);
         }
         match (outcome.conclusion(), outcome.verdict) {
             (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
@@ -82,7 +93,13 @@ impl Attempt {
         let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
         let constant: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
         let name = format!("{ERROR}{:08x}", xxh3_64(constant.as_bytes()) >> 32);
-        self.count_undecided(&name, format!("the run did not complete: {cause}"), explorer, state)
+        self.count_undecided(
+            &name,
+            format!("the run did not complete: {cause}"),
+            None,
+            explorer,
+            state,
+        )
     }
 
     fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut State) {
@@ -142,6 +159,7 @@ impl Attempt {
         &self,
         name: &str,
         why: String,
+        symptom: Option<&checker::Undecided>,
         explorer: &Explorer,
         state: &mut State,
     ) -> Result<()> {
@@ -152,7 +170,12 @@ impl Attempt {
             return Ok(());
         }
         keep(&self.scratch, &explorer.home.join(&directory))?;
-        state.results.undecided.push(Undecided { why, runs: 1, directory });
+        state.results.undecided.push(Undecided {
+            why,
+            runs: 1,
+            directory,
+            symptom: symptom.cloned(),
+        });
         Ok(())
     }
 }

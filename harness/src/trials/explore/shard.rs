@@ -57,7 +57,6 @@ impl State {
             name: self.results.name.clone(),
             round: hash(round.as_bytes()),
             shard: self.shard.unwrap_or(Shard::WHOLE),
-            fails_on_not_checked: false,
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::{Finding, Verdict};
+use checker::{Finding, Undecided, Verdict};
 use itertools::Itertools as _;
 use results::sweep::{self, Expected, PropertyVerdict, Samples};
 
@@ -48,10 +48,17 @@ impl<'c> Tally<'c> {
         self.runs.len() as u64
     }
 
-    /// Returns the verdict of `checkers` on one keyspace, or on all.
+    /// Returns the verdict of `checkers` on one keyspace, or on all. The other runs make up for one that only the test
+    /// or the machine left unknown.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        let verdicts = self.runs.values().map(|run| run.verdict(keyspace, checkers));
-        Verdict::worst(verdicts.filter(|verdict| *verdict != Verdict::Unknown))
+        let counts = |run: &&Run| {
+            run.verdict(keyspace, checkers) != Verdict::Unknown
+                || run
+                    .findings_for(keyspace, checkers)
+                    .flat_map(|it| &it.undecided)
+                    .any(Undecided::may_be_a_bug)
+        };
+        Verdict::worst(self.runs.values().filter(counts).map(|run| run.verdict(keyspace, checkers)))
     }
 
     /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
@@ -158,9 +165,15 @@ impl Run {
 
     /// Returns the verdict of `checkers`, which is unknown at best if the run was inconclusive.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        let findings =
-            self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it));
-        Verdict::worst(findings.map(|finding| finding.verdict()))
+        Verdict::worst(self.findings_for(keyspace, checkers).map(Finding::verdict))
+    }
+
+    fn findings_for(
+        &self,
+        keyspace: Option<&str>,
+        checkers: &[String],
+    ) -> impl Iterator<Item = &Finding> {
+        self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {

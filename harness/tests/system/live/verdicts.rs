@@ -40,7 +40,6 @@ fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
         assert!(!["Valid", "<error", "<failure"].iter().any(|it| text.contains(it)), "{text}");
     }
     workspace.schism("report runs/dynamo/latest", 0);
-    workspace.schism("merge runs/dynamo/latest --results strict --fail-on-not-checked", 2);
     let mut shell = schism(&workspace, "up small.yaml");
     assert_has(&expect(shell.env("SHELL", "true"), 0).out, "Not checked");
     assert_eq!(workspace.totals("runs/small/latest"), "1 unknown");

@@ -112,11 +112,11 @@ fn support(here: &Workspace) -> String {
 fn reasons() -> String {
     let row = |it: &Reason| {
         let meaning = format!("{} {}", it.meaning(), it.cases());
-        format!("| `{it}` | {} | {} |", meaning.trim_end(), it.remedy())
+        format!("| `{it}` | {} | {} | {} |", it.kind().name(), meaning.trim_end(), it.remedy())
     };
     let table = |section: &[Reason]| {
         let (heading, rows) = (section[0].section(), section.iter().map(row).join("\n"));
-        format!("## {heading}\n\n| reason | meaning | remedy |\n|---|---|---|\n{rows}")
+        format!("## {heading}\n\n| gap | kind | meaning | remedy |\n|---|---|---|---|\n{rows}")
     };
     Reason::ALL.chunk_by(|a, b| a.section() == b.section()).map(table).join("\n\n")
 }

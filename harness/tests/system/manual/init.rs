@@ -95,7 +95,7 @@ fn the_example_server_survives_power_losses_only_with_its_fsync() {
     let here = Workspace::new();
     here.schism("init", 0);
     shorten_suite(&here, "power-loss: { at-once: all, every: 1s, lasting: 100ms }");
-    assert_has(&here.schism("run suite.yaml --seed 1", 0).out, "elections: `must-elect-within`");
+    here.schism("run suite.yaml --seed 1", 0);
     here.write("server.py", &here.read("server.py").replace("os.fsync(", "("));
     assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "lost acknowledged write");
 }

@@ -41,17 +41,28 @@ fn forms(here: &Workspace, line: &str, code: i32) -> Vec<String> {
 }
 
 #[test]
-fn every_form_says_what_was_not_checked_and_an_option_fails_on_it() {
+fn every_form_says_what_was_not_checked() {
     let here = Workspace::new();
     append(&here, "good.yaml", "expect-recovery: false\n");
     for form in forms(&here, "run good.yaml", 0) {
         assert_has(&form, "whether the cluster recovers");
         assert_has(&form, "crashes");
     }
-    here.schism("merge out --fail-on-not-checked", 2);
-    here.schism("run good.yaml --seed 1 --fail-on-not-checked --results strict", 2);
-    assert!(here.path("strict/good/seed-1/history.jsonl").exists());
-    here.schism("merge strict", 2);
+}
+
+#[test]
+fn every_form_has_the_waiver_for_a_gap_and_then_shows_it() {
+    let here = Workspace::new();
+    let fault = r#"command: { run: ["true"], evidence: ["false"], at: 0s, lasting: 100ms }"#;
+    let suite = here.read("good.yaml").replace("faults: 0s", "faults: 300ms");
+    let suite = format!("{suite}faults: [{{ {fault} }}]\n");
+    let waiver = "waive: [{ gap: fault-without-effect, reason: WHY }]";
+    here.write("good.yaml", &suite);
+    assert_has(&here.schism("run good.yaml --seed 1", 2).out, waiver);
+    here.write("good.yaml", &(suite + &waiver.replace("WHY", "a dry run")));
+    for form in forms(&here, "run good.yaml", 0) {
+        assert_has(&form, "a dry run");
+    }
 }
 
 #[test]
@@ -161,11 +172,9 @@ fn every_command_leaves_its_result_at_latest_and_a_merge_keeps_the_verdict() {
     }
     for (line, runs, code) in [
         (&*format!("{BENCH} --duration 1 --thresholds throughput=9000"), "bench/good", 1),
-        (&format!("{BENCH} --duration 1 --fail-on-not-checked"), "bench/good", 2),
         ("explore bad.yaml --seeds 1 --fail-fast", "explore", 1),
         ("crash-points crash.yaml --depth 1 --no-call-stacks", "crash-points", 1),
         ("crash-points crash.yaml --depth 1 --by kill", "crash-points", 0),
-        ("crash-points crash.yaml --depth 1 --by kill --fail-on-not-checked", "crash-points", 2),
         ("bisect by-build.yaml --times 1 --good ./v1 --bad ./v2", "bisect", 0),
     ] {
         let printed = here.schism(&format!("{line} --json"), code);
@@ -185,7 +194,6 @@ fn records_of_each_format_merge() {
         expect(here.command(line).arg(project("harness/tests/compat").join(record)), code).out
     };
     assert_has(&merge("merge", "f65f71c/batch", 0), "2 runs: 2 valid");
-    merge("merge --fail-on-not-checked", "f65f71c/batch", 2);
     assert_has(&merge("merge", "bc3ef6f/results", 1), "stale read");
     assert_has(&merge("merge", "batch-format-2", 0), "2 cases: 1 known, 1 valid");
     assert_has(&merge("merge", "batch-format-3", 0), "1 case: 1 passed");

@@ -84,7 +84,31 @@ fn two_lasting_leaders_are_a_violation_only_with_a_deadline() {
     assert_has(&run(&suite, 1), "but n1 and n3 each claimed to lead for");
     suite.as_object_mut().unwrap().remove("must-elect-within");
     suite["phases"]["warm-up"] = json!("15s");
-    assert_has(&run(&suite, 0), "two leaders: n1 and n3 each claimed to lead for");
+    assert_has(&run(&suite, 2), "several-leaders");
+    suite["waive"] = json!([{ "gap": "several-leaders", "reason": "every node takes writes" }]);
+    assert_has(&run(&suite, 0), "several-leaders (every node takes writes)");
+}
+
+#[test]
+fn a_deadline_that_no_run_could_check_is_refused() {
+    let (mut unchecked, mut alone, mut blocked) = (suite("n1"), suite("n1"), suite("n1"));
+    unchecked["cluster"]["target"].as_object_mut().unwrap().remove("leader");
+    alone["cluster"]["nodes"] = json!(1);
+    blocked["faults"] = json!([{ "client-partition": { "at": "0s", "lasting": "100ms" } }]);
+    for (mut suite, why) in
+        [(unchecked, "without a `leader`"), (alone, "with one node"), (blocked, "beside a fault")]
+    {
+        suite["phases"]["faults"] = json!("1s");
+        if !why.starts_with("beside") {
+            suite["faults"] = json!([]);
+        }
+        let here = Workspace::empty();
+        here.write("suite.yaml", &suite.to_string());
+        assert_has(
+            &here.schism("run suite.yaml --plan-only", 254).both(),
+            &format!("cannot be checked {why}"),
+        );
+    }
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn a_sharded_store_is_valid_only_if_other_nodes_refuse_local_reads() {
     patch(&here, "client.py", "raise NotReplica()", "reply = 'null'");
     let output = run(&here, &json!({}), 2);
     assert_has(&output, "5 nodes answered the local reads");
-    assert_has(&output, "deletes, because the client has none");
+    assert_has(&output, "operation-unused");
 }
 
 #[test]

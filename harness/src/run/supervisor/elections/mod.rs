@@ -2,7 +2,7 @@
 //!
 //! The journal's roles may be old, so they only raise a suspicion. The nodes are then asked until
 //! exactly one leads. One that outlasts `must-elect-within` is a violation. Without that key, several
-//! leaders are only mentioned, because some systems have them by design.
+//! leaders make the run unknown, because some systems have them by design.
 
 mod majority;
 mod suspicion;
@@ -21,8 +21,8 @@ use crate::plan::suite::Suite;
 use crate::run::history::recorder::Recorder;
 use crate::run::nemesis::Nemesis;
 
-/// Without a deadline, several leaders are mentioned after this time.
-const MENTION_AFTER: Duration = Duration::from_secs(5);
+/// Without a deadline, several leaders are a symptom after this time.
+const RIVALRY_MAX: Duration = Duration::from_secs(5);
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
 const DEADLINES_MAX: u32 = 4;
 
@@ -101,6 +101,7 @@ impl ElectionWatch {
         self.record_remaining()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
+            // A suite like this is refused, but an exploration or shrinking can derive such a plan.
             None => self.recorder.gap(checker::Gap::scope(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
@@ -122,7 +123,7 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.longest > self.deadline.unwrap_or(MENTION_AFTER)
+        suspicion.longest > self.deadline.unwrap_or(RIVALRY_MAX)
     }
 
     fn record(&self, suspicion: &Suspicion) -> Result<()> {
@@ -137,9 +138,8 @@ impl ElectionWatch {
             return Ok(());
         }
         if self.deadline.is_none() {
-            return self.recorder.gap(checker::Gap::scope(format!(
-                "two leaders: {} each claimed to lead for {duration:.0?} while they were \
-                 connected. `must-elect-within` makes that a violation",
+            return self.recorder.gap(Reason::SeveralLeaders.because(format!(
+                "{} each claimed to lead for {duration:.0?} while they were connected",
                 suspicion.rivals.join(" and ")
             )));
         }

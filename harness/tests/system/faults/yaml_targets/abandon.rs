@@ -77,13 +77,13 @@ fn a_cleanup_that_keeps_the_old_value_is_valid() {
 }
 
 #[test]
-fn a_run_that_abandons_nothing_says_so() {
+fn a_run_that_abandons_nothing_is_unknown() {
     let mut suite = suite("--quick");
     suite["workloads"][0]["rate"] = json!(50);
     suite["phases"]["warm-up"] = json!("200ms");
     suite["workloads"][0]["abandon"] = json!(1e-9);
     suite["phases"]["faults"] = json!("1s");
-    assert_has(&history(&run(&suite, 0)), "abandoned updates, because there were none");
+    assert_has(&history(&run(&suite, 2)), "was abandoned");
 }
 
 #[test]

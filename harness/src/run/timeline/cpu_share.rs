@@ -1,0 +1,52 @@
+//! Tells whether other programs kept a run from the CPUs.
+//!
+//! A cluster can starve itself by using every CPU. That does not count: the clients' time must be starved while the
+//! run got less than half of the CPUs.
+
+use std::time::Duration;
+
+use checker::notes::Period;
+use procfs::process::Process;
+use sandbox::process::descendants::{self, descendants};
+
+/// The CPU time of a run when its clients began.
+pub(super) struct CpuShare(Duration);
+
+impl CpuShare {
+    pub(super) fn start() -> CpuShare {
+        CpuShare(cpu_time())
+    }
+
+    /// Whether other programs have starved the `period` since the start.
+    pub(super) fn was_crowded_out(self, period: Period) -> bool {
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        is_crowded_out(period, cpu_time().saturating_sub(self.0) / cpus as u32)
+    }
+}
+
+fn is_crowded_out(period: Period, time_per_cpu: Duration) -> bool {
+    period.is_starved() && time_per_cpu < period.length / 2
+}
+
+/// Returns the CPU time so far of this process and its descendants.
+fn cpu_time() -> Duration {
+    let Ok(own) = Process::myself().and_then(|it| it.stat()) else { return Duration::ZERO };
+    descendants(own.pid).iter().chain([&own]).map(descendants::cpu_time).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_is_crowded_out_only_if_other_work_starved_it() {
+        for (case, lost_s, cpu_s, expected) in [
+            ("too many jobs", 18, 1, true),
+            ("an idle machine", 1, 1, false),
+            ("a server at its limit", 12, 19, false),
+        ] {
+            let period = Period::new(Duration::from_secs(20), Duration::from_secs(lost_s));
+            assert_eq!(is_crowded_out(period, Duration::from_secs(cpu_s)), expected, "{case}");
+        }
+    }
+}

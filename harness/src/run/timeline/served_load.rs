@@ -1,0 +1,185 @@
+//! Reports a workload of which less than half succeeded outside the faults, and that so tested little.
+//!
+//! Two periods count: from the first success to the first fault, and the phase `recovery`, once the cluster serves
+//! again. Between faults, it may rightly still recover.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::{Function, Gap, History, Operation, Outcome, Reason, Undecided};
+
+use crate::plan::Plan;
+use crate::plan::suite::{Load, Rate};
+use crate::run::evidence::workload_history::is_in;
+use crate::run::history::recorder::Recorder;
+
+/// Fewer operations allow no conclusion.
+const DEMAND_MIN: usize = 20;
+
+/// What the timeline knows of the clients' time, in the nanoseconds of the history.
+pub(super) struct WorkingTime {
+    pub(super) period: Range<u64>,
+    /// For how long the cluster had to serve at its end. Zero if it did not recover, or need not.
+    pub(super) recovery: Duration,
+    /// Whether other programs kept the run from the CPUs.
+    pub(super) was_crowded_out: bool,
+}
+
+/// The operations of one workload outside the faults.
+#[derive(Default)]
+struct Tally<'h> {
+    length: u64,
+    /// The sum of the times that clients waited for replies.
+    waited: u64,
+    ended: usize,
+    failures: Vec<&'h Operation>,
+}
+
+impl WorkingTime {
+    /// Records a gap for each workload that did not get its load.
+    pub(super) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> Result<()> {
+        // A script is sent completely, however long that takes.
+        if !plan.script.is_empty() || plan.suite.workloads.is_empty() {
+            return Ok(());
+        }
+        if self.was_crowded_out && plan.suite.workloads.iter().any(|it| it.rate.is_none()) {
+            recorder.gap(Gap::scope("the load of an idle machine, because this one was busy"))?;
+        }
+        let history = recorder.history()?;
+        plan.suite
+            .workloads
+            .iter()
+            .filter_map(|it| self.gap(it, &history))
+            .try_for_each(|it| recorder.gap(it))
+    }
+
+    fn gap(&self, load: &Load, history: &History) -> Option<Undecided> {
+        let keyspace = load.workload.keyspace();
+        let is_own = |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in(keyspace, key));
+        let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
+        let mut tally = Tally::default();
+        for period in self.periods_without_faults(history) {
+            tally.add(&operations, period);
+        }
+        // Idle clients had nothing to send. A ramp may rise beyond the server's limit on purpose.
+        let were_held_up =
+            self.was_crowded_out || tally.waited * 2 > tally.length * u64::from(load.clients);
+        let rate = load.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
+        let length = Duration::from_nanos(tally.length);
+        let demand = tally.ended.max((rate * length.as_secs_f64()) as usize);
+        let served = tally.ended - tally.failures.len();
+        if demand < DEMAND_MIN || served * 2 >= demand {
+            return None;
+        }
+        let (reason, cause) = match tally.failures.last() {
+            Some(last) if served * 2 < tally.ended => {
+                let (node, error) = (last.node.as_deref(), last.error.as_deref());
+                (
+                    Reason::LowLoad,
+                    format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply")),
+                )
+            }
+            _ if self.was_crowded_out => (Reason::Starved, "the machine was busy".to_owned()),
+            _ => (Reason::LowLoad, "the clients were waiting for replies".to_owned()),
+        };
+        Some(reason.because(format!(
+            "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
+        )))
+    }
+
+    fn periods_without_faults(&self, history: &History) -> Vec<Range<u64>> {
+        let (Range { start, end }, faults) = (self.period.clone(), history.faults());
+        let Some(first) = faults.iter().filter_map(|it| it.asked.or(it.begin)).min() else {
+            return vec![self.period.clone()];
+        };
+        let healed = faults
+            .iter()
+            .filter(|it| it.begin.is_some())
+            .map(|it| it.end.unwrap_or(end))
+            .fold(first, u64::max);
+        vec![start..first, healed.max(end.saturating_sub(self.recovery.as_nanos() as u64))..end]
+    }
+}
+
+impl<'h> Tally<'h> {
+    /// Adds the part of `period` from the first request that succeeded.
+    fn add(&mut self, operations: &[&'h Operation], Range { start, end }: Range<u64>) {
+        let begins_in = |it: &Operation| (start..end).contains(&it.began);
+        let Some(first) = operations.iter().find(|it| it.is_ok() && begins_in(it)) else { return };
+        let sent =
+            || operations.iter().copied().filter(|it| begins_in(it) && it.began >= first.began);
+        let ended = || sent().filter(|it| it.ended.is_some_and(|at| at <= end));
+        let working: BTreeSet<_> =
+            ended().filter(|it| it.is_ok()).map(|it| (&it.node, &it.f)).collect();
+        // A follower may refuse all writes, and transactions abort because they conflict.
+        let is_failure = |it: &&Operation| {
+            !it.is_ok()
+                && working.contains(&(&it.node, &it.f))
+                && (&it.f, &it.outcome) != (&Function::Txn, &Outcome::Fail)
+        };
+        self.length += end - first.began;
+        self.waited +=
+            sent().map(|it| it.ended.map_or(end, |at| at.min(end)) - it.began).sum::<u64>();
+        self.ended += ended().count();
+        self.failures.extend(ended().filter(is_failure));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const MS: u64 = 1_000_000;
+
+    /// Returns the gap of one client that works for ten seconds at `rate`. It sends a request `every_ms`, waits
+    /// `took_ms`, and gets the `answer` for the request's number.
+    fn gap(
+        (rate, was_crowded_out): (serde_json::Value, bool),
+        (every_ms, took_ms): (u64, u64),
+        answer: impl Fn(u64) -> (&'static str, &'static str),
+    ) -> Option<Reason> {
+        let load = json!({ "workload": { "register": {} }, "clients": 1, "rate": rate });
+        let lines = (0..10_000 / every_ms).flat_map(|number| {
+            let ((kind, node), time) = (answer(number), number * every_ms * MS);
+            [("invoke", time), (kind, time + took_ms * MS)].map(|(kind, time)| {
+                let event = json!({
+                    "time": time, "process": 0, "type": kind, "f": "write", "key": "register:1", "value": 1, "node": node,
+                });
+                format!("{event}\n")
+            })
+        });
+        let history = History::parse(lines.collect::<String>().as_bytes()).unwrap();
+        let time =
+            WorkingTime { period: 0..10_000 * MS, recovery: Duration::ZERO, was_crowded_out };
+        time.gap(&yaml::parse(&load.to_string()).unwrap(), &history).map(|it| it.reason)
+    }
+
+    #[test]
+    fn a_slow_server_or_a_busy_machine_leaves_most_of_the_load_unsent() {
+        let sound = |rate, is_busy, pace| gap((rate, is_busy), pace, |_| ("ok", "n1"));
+        assert_eq!(sound(json!(100), false, (10, 1)), None);
+        assert_eq!(sound(json!(100), false, (18, 18)), None);
+        assert_eq!(sound(json!(100), false, (25, 25)), Some(Reason::LowLoad));
+        assert_eq!(sound(json!(100), true, (25, 1)), Some(Reason::Starved));
+        assert_eq!(sound(json!(100), false, (25, 1)), None, "a generator with little to send");
+        assert_eq!(sound(json!({ "3s": 2000, "4s": 30 }), false, (25, 25)), None, "a burst");
+        assert_eq!(sound(json!(null), false, (900, 900)), None, "no rate");
+    }
+
+    #[test]
+    fn failures_count_unless_their_node_never_accepts_the_operation() {
+        let failing = |rate, one_in: u64, node| {
+            gap((rate, false), (10, 1), |it| {
+                if it % one_in == 0 { ("ok", "n1") } else { ("fail", node) }
+            })
+        };
+        assert_eq!(failing(json!(100), 3, "n1"), Some(Reason::LowLoad));
+        assert_eq!(failing(json!(null), 3, "n1"), Some(Reason::LowLoad));
+        assert_eq!(failing(json!(100), 2, "n1"), None);
+        assert_eq!(failing(json!(100), 3, "n2"), None);
+    }
+}
