@@ -122,6 +122,8 @@ impl Deadlines {
         let wait = match (kind, self.target) {
             // A report on replicas says nothing about messages that consumers have not acknowledged.
             (RoundKind::Drain, _) => self.redelivery,
+            // Nor about the route of a read: a busy coordinator may still ask a fallback replica.
+            (RoundKind::Ordinary, _) => self.quiesce,
             (_, TargetState::Idle) => 0,
             _ => self.quiesce,
         };

@@ -3,8 +3,10 @@
 //! The checkers of single keys state an [`Obligation`] for each. Any other says only that it awaits data,
 //! and judges the latest reads. Its stage therefore ends with the first miss that is due.
 
+use std::collections::BTreeSet;
+
 use checker::notes::{RoundKind, TargetState};
-use checker::{Convergence, Obligation, Reason, Status, Verdict};
+use checker::{Checker, Convergence, Obligation, Reason, Status, Verdict};
 
 use super::answers::Answers;
 use super::differences::excused_until;
@@ -28,9 +30,9 @@ impl Misses {
         let Some(last) = rounds.last() else { return Misses::default() };
         let note = &last.round.note;
         let mut misses = Misses::default();
-        let of_checkers =
-            subject.checkers.iter().filter_map(|it| it.obligations(cx.history, note.reads));
-        let mut obligations: Vec<Obligation> = of_checkers.flatten().collect();
+        let of_checker = |it| undecided_obligations(cx, it, note.reads);
+        let mut obligations: Vec<_> =
+            subject.checkers.iter().map(Box::as_ref).flat_map(of_checker).collect();
         // Whatever its checkers are, a run must show that its replicas converge.
         if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
             let equal = Convergence::new(subject.keyspace()).obligations_of_values(cx.history);
@@ -73,4 +75,22 @@ impl Misses {
         misses.went_back |= note.went_back || misses.lacks_data && note.held > 0;
         misses
     }
+}
+
+/// Returns the obligations of `checker`, except those of ordinary reads on a key whose copies have already
+/// violated it. Waiting for these could not change its finding.
+fn undecided_obligations(
+    cx: &Context<'_>,
+    checker: &dyn Checker,
+    kind: RoundKind,
+) -> Vec<Obligation> {
+    let mut obligations = checker.obligations(cx.history, kind).unwrap_or_default();
+    let is_open = |it: &Obligation| it.went_back || matches!(it.status, Status::Pending { .. });
+    if kind == RoundKind::Ordinary && obligations.iter().any(is_open) {
+        let local = checker.obligations(cx.history, RoundKind::Local).into_iter().flatten();
+        let violated: BTreeSet<_> =
+            local.filter(|it| it.status == Status::Violated).map(|it| it.key).collect();
+        obligations.retain(|it| !violated.contains(&it.key));
+    }
+    obligations
 }

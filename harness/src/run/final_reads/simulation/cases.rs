@@ -187,12 +187,26 @@ fn no_later_read_clears_a_miss_that_was_due_even_without_the_plan() {
 }
 
 #[test]
-fn a_report_of_finished_background_work_makes_writes_due_at_once() {
+fn a_report_of_finished_background_work_makes_copies_due_at_once() {
     let mut scenario = registers(&[write(0, 1, [1_000; 3])]);
     scenario.target = TargetState::Converged;
     check(&scenario, Verdict::Valid);
     scenario.target = TargetState::Idle;
     assert!(check(&scenario, Verdict::Invalid).duration < 1_000);
+}
+
+#[test]
+fn an_ordinary_read_gets_quiesce_even_after_a_report_of_finished_background_work() {
+    let mut scenario = Scenario { target: TargetState::Idle, ..registers(&[write(0, 1, [0; 3])]) };
+    for (cache, verdict) in
+        [(50, Verdict::Valid), (QUIESCE - 100, Verdict::Valid), (2 * QUIESCE, Verdict::Invalid)]
+    {
+        scenario.server.nodes[2].cache = cache;
+        assert!(check(&scenario, verdict).duration < cache.min(QUIESCE) + QUIESCE / 4);
+    }
+    // The three local reads hold. Every fifth read finds nothing, also once that is due.
+    scenario.server.nodes[2] = Node { flaps: 5, ..Node::default() };
+    assert!(check(&scenario, Verdict::Invalid).duration > QUIESCE);
 }
 
 #[test]

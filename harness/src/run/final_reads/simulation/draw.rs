@@ -139,6 +139,11 @@ impl Draw {
         };
         if may_lag && !self.chance(5) {
             self.lag(server, *target);
+        } else if *target == TargetState::Idle
+            && matches!(server.data, Data::Register | Data::Siblings | Data::Set)
+        {
+            // The report covers the copies, and not the reads of clients.
+            server.nodes[0].cache = self.0.random_range(0..QUIESCE / 2);
         }
         if *target != TargetState::Restarted && !is_drained && server.data != Data::Counter {
             (0..self.0.random_range(0..3)).for_each(|_| self.add_late_update(server));
