@@ -148,7 +148,7 @@ pub(crate) fn lines_under_rules<'a>(
 
 /// Whether only tests compile this file, although it may be in `src`.
 pub(crate) fn is_test(name: &str) -> bool {
-    name.contains("/tests") || name.contains("/simulation/")
+    name.contains("/tests") || name.ends_with("_tests.rs") || name.contains("/simulation/")
 }
 
 /// Returns the lines that are neither comments nor tests.

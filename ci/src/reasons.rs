@@ -60,7 +60,7 @@ pub(crate) fn used_reasons(name: &str, source: &str) -> Vec<String> {
 
 /// Returns a violation for each row of `table` that is not among `used`.
 pub(crate) fn unused_reasons(table: &str, used: &[String]) -> Vec<String> {
-    let rows = table.lines().filter(|line| line.ends_with("\" {"));
+    let rows = table.lines().filter(|line| line.ends_with("\" {") && !line.contains("=>"));
     rows.filter_map(|line| Some(line.trim().split_once(" \"")?.0))
         .filter(|variant| !used.iter().any(|it| it == variant))
         .map(|variant| format!("{TABLE}: no code uses `Reason::{variant}`"))

@@ -25,8 +25,8 @@ const SEARCHES: [&str; 11] = [
 
 /// Files that may search, each with the part of the line that does.
 const EXEMPT: &[(&str, &str)] = &[
-    // These own a format that is no prose: the tag with the reasons, and the list of a crash state's results.
-    ("checker/src/verdict/reason/mod.rs", "TAG_START"),
+    // These own a format that is no prose: the tag with the reasons in old files, and the list of a crash state's results.
+    ("checker/src/migration.rs", "TAG_START"),
     ("harness/crash/src/", "Symptom::SEPARATOR"),
     // A shell writes these words.
     ("harness/src/cli/reproduction/replay.rs", "NOT_STARTED"),

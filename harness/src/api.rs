@@ -15,7 +15,7 @@
 #[doc(inline)]
 pub use checker::{
     Anomaly, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event, Finding, Function,
-    History, ModelChecker, Operation, Reason, SequentialModel, TypedHistory, Undecided, Value,
+    Gap, History, ModelChecker, Operation, Reason, SequentialModel, TypedHistory, Undecided, Value,
     Verdict, check, check_within,
 };
 #[doc(inline)]

@@ -53,7 +53,7 @@ fn told(findings: &[Finding]) -> String {
     for finding in findings {
         let keyspace = finding.keyspace.as_deref().unwrap_or("all");
         lines.push(format!("{} of {keyspace}: {}", finding.checker, finding.verdict()));
-        lines.push(format!("  {}", finding.summary));
+        lines.push(format!("  {}", finding.summary_with_reasons()));
         for anomaly in &finding.anomalies {
             lines.push(format!("  * {} (witness: {})", anomaly.name, anomaly.witness.len()));
             lines.push(format!("    {}", anomaly.because));

@@ -182,7 +182,7 @@ fn without_answers_service_is_unknown() {
     let finding = script.served();
     assert_eq!(finding.verdict(), Verdict::Unknown);
     assert_eq!(
-        finding.summary,
+        finding.summary_with_reasons(),
         "nothing was measured: 1 operation invoked, none answered [reason: nothing-succeeded]"
     );
 }
@@ -264,7 +264,10 @@ fn nothing_is_owed_while_a_fault_holds_or_where_none_was() {
     let mut script = Script::default();
     script.read(9000, 100, "n1", Kind::Fail);
     let told = script.lives();
-    assert_eq!(told.summary, "nothing was checked: no fault was healed [reason: not-exercised]");
+    assert_eq!(
+        told.summary_with_reasons(),
+        "nothing was checked: no fault was healed [reason: not-exercised]"
+    );
     script.turn(1000, "kill", "begin");
     let told = script.lives();
     assert_eq!(
@@ -290,7 +293,7 @@ fn a_history_without_times_gives_no_rates_and_no_delays() {
         assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
         assert!(
             finding
-                .summary
+                .summary_with_reasons()
                 .ends_with("the events of the history have no times [reason: no-real-time]")
         );
     }

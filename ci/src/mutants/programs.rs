@@ -88,7 +88,7 @@ impl Programs {
 }
 
 /// Returns the programs in the output of cargo: `Executable tests/all/main.rs
-/// (target/debug/deps/all-1f)`.
+/// (target/debug/build/checker/1f/out/all-1f)`.
 fn named(said: &str) -> impl Iterator<Item = &str> {
     let named = said.lines().filter(|line| line.trim_start().starts_with("Executable "));
     named.filter_map(|line| line.strip_suffix(')')?.rsplit_once('(').map(|(_, path)| path))

@@ -9,7 +9,7 @@ use super::{Failure, compose, print_error};
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::variables::Values;
-use crate::plan::suite::{Embedded, Suite, store_options};
+use crate::plan::suite::{Embedded, Suite, SuiteError, store_options};
 
 /// Returns the text of an embedded suite or of a file.
 pub(super) fn suite_text(name: &str) -> Result<String> {
@@ -65,27 +65,24 @@ pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
         }
         return compose::default_suite(name).map_err(Failure::usage);
     }
-    let warn = |suite: &Suite| {
-        for warning in store_options::warnings(&text, &suite.cluster) {
-            print_error(&format!("warning: {name}:{warning}"));
-        }
-    };
+    let parsed = Suite::parse_with(name, &text, values).and_then(|suite| {
+        let checked = store_options::refuse_ignored(&text, &suite.cluster);
+        checked.map(|()| suite).map_err(|mistake| SuiteError::meaning(name, &text, mistake))
+    });
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
         // Trying a large file as a plan and as a benchmark too would delay its refusal.
-        return Suite::parse_with(name, &text, values).inspect(warn).map_err(Failure::usage);
+        return parsed.map_err(Failure::usage);
     }
-    Suite::parse_with(name, &text, values).inspect(warn).map_err(|error| {
-        match Plan::parse(name, &text) {
-            Ok(_) => is_plan("plan"),
-            Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => Failure::usage(
-                anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"),
-            ),
-            Err(_) if Benchmark::is_in(&text) => {
-                Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
-            }
-            Err(_) => Failure::usage(error),
+    parsed.map_err(|error| match Plan::parse(name, &text) {
+        Ok(_) => is_plan("plan"),
+        Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
         }
+        Err(_) if Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
+        }
+        Err(_) => Failure::usage(error),
     })
 }
 

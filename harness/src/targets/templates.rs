@@ -151,7 +151,7 @@ impl Templates {
                 .collect::<Value>()
         };
         let named = groups.iter().filter(|it| !it.name.is_empty());
-        let roles: Value = named.map(|it| (it.name.as_str(), members_of(it))).collect();
+        let roles = Value::from_pairs(named.map(|it| (it.name.as_str(), members_of(it))));
         let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
         let variables = variables.within_target(groups);
 

@@ -53,15 +53,11 @@ impl BuildResult {
 
     /// Returns `Invalid` if any run was, and `Valid` only if all runs completed and most were valid.
     pub(crate) fn verdict(&self) -> Verdict {
-        if self.count(Verdict::Invalid) > 0 {
-            Verdict::Invalid
-        } else if self.errors.is_empty()
-            && self.count(Verdict::Valid) > self.count(Verdict::Unknown)
-        {
-            Verdict::Valid
-        } else {
-            Verdict::Unknown
-        }
+        let is_decided =
+            self.errors.is_empty() && self.count(Verdict::Unknown) * 2 < self.verdicts.len();
+        let gap = (!is_decided)
+            .then(|| checker::Reason::NotExercised.because("too few runs had a verdict"));
+        Verdict::of(self.count(Verdict::Invalid) > 0, gap.as_slice())
     }
 
     fn count(&self, verdict: Verdict) -> usize {

@@ -58,9 +58,9 @@ pub(crate) struct Program {
 
 impl Default for Program {
     fn default() -> Program {
-        // Cargo builds a test as `target/PROFILE/deps/NAME`.
+        // Cargo builds a test as `target/PROFILE/build/PACKAGE/HASH/out/NAME`.
         let profile =
-            env::current_exe().ok().and_then(|it| Some(it.parent()?.parent()?.to_owned()));
+            env::current_exe().ok().and_then(|it| Some(it.ancestors().nth(5)?.to_owned()));
         Program {
             path: env::var_os("SCHISM")
                 .filter(|it| !it.is_empty())

@@ -1,6 +1,8 @@
 //! Tests the text and files of reports, for recorded and for generated runs.
 
 #[cfg(test)]
+mod agreement;
+#[cfg(test)]
 mod batches;
 #[cfg(test)]
 mod contexts;

@@ -403,7 +403,7 @@ fn the_default_property_fits_logs_brokers_and_counters() {
 fn the_summary_counts_what_was_excused() {
     let summary = |property: Property, text: &str| {
         let terms = Terms { allows_unpolled: true, ..Terms::default() };
-        property.checker(&terms).check(&history(text)).summary
+        property.checker(&terms).check(&history(text)).summary_with_reasons()
     };
     let queue = "5 dequeue nil > info nil; 6 dequeue nil > info nil; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3";
     let summaries = [

@@ -113,25 +113,31 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     })
 }
 
-/// Returns a warning for each `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
-pub(crate) fn warnings(text: &str, cluster: &ClusterSpec) -> Vec<String> {
+/// Refuses a `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
+pub(crate) fn refuse_ignored(
+    text: &str,
+    cluster: &ClusterSpec,
+) -> Result<(), super::ValidationError> {
     let target = cluster.database();
-    let keys = FIELDS.iter().map(|field| field.replace('_', "-"));
-    let warnings = keys.filter_map(|key| {
+    let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
+    let mistake = keys.find_map(|key| {
         let path = steps!["cluster", key.as_str()];
-        let (line, _) = locate(text, path)?;
+        locate(text, path)?;
         let needed = if key == "spares" { Capability::Membership } else { Capability::Keyspaces };
         let reason = if target.supports(needed) {
             as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
         } else {
             format!("it is an option of the bundled store, not of {}", target.name())
         };
-        Some(format!("{line}: cluster.{key} is ignored: {reason}"))
+        Some(
+            super::ValidationError::at(path, format!("would have no effect, because {reason}"))
+                .help("remove it"),
+        )
     });
-    warnings.collect()
+    mistake.map_or(Ok(()), Err)
 }
 
-/// Returns a suite as YAML, without the defaults of store options that would cause [`warnings`].
+/// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.
 pub(crate) fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
     let text = crate::plan::references::to_yaml(suite)?;
     if suite.cluster.supports(Capability::Keyspaces) {
@@ -201,16 +207,17 @@ mod tests {
     }
 
     #[test]
-    fn an_option_without_effect_gives_a_warning() {
-        let warnings = |cluster: &str| warnings(&text(cluster), &parse(cluster).unwrap().cluster);
-        let expected =
-            "2: cluster.sync is ignored: it is an option of the bundled store, not of etcd";
-        assert_eq!(warnings("target: etcd, sync: always"), [expected]);
+    fn an_option_without_effect_is_refused() {
+        let refusal = |cluster: &str| {
+            let checked = refuse_ignored(&text(cluster), &parse(cluster).unwrap().cluster);
+            checked.err().map(|it| it.message.replace("would have no effect, because ", ""))
+        };
         assert_eq!(
-            warnings(&format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}"))
-                .len(),
-            1
+            refusal("target: etcd, sync: always").unwrap(),
+            "it is an option of the bundled store, not of etcd"
         );
-        assert_eq!(warnings(&format!("{KEYSPACES}, target: schism")), [""; 0]);
+        let twice = format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}");
+        assert_eq!(refusal(&twice).unwrap(), "cluster.target.schism sets it too");
+        assert_eq!(refusal(&format!("{KEYSPACES}, target: schism")), None);
     }
 }

@@ -139,7 +139,8 @@ pub(crate) async fn run_timeline(
     let serves_again = has_recovered && plan.suite.expects_recovery();
     let recovery = if serves_again { plan.suite.phases.recovery } else { Duration::ZERO };
     let was_crowded_out = cpu.was_crowded_out(machine.period());
-    WorkingTime { period, recovery, was_crowded_out }.record_gaps(plan, recorder)?;
+    WorkingTime { period, recovery, machine: machine.period(), was_crowded_out }
+        .record_gaps(plan, recorder)?;
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
     }

@@ -8,7 +8,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Function, Gap, History, Operation, Outcome, Reason, Undecided};
+use checker::notes::Period;
+use checker::{Function, Gap, History, Operation, Outcome, Reason};
 
 use crate::plan::Plan;
 use crate::plan::suite::{Load, Rate};
@@ -17,12 +18,16 @@ use crate::run::history::recorder::Recorder;
 
 /// Fewer operations allow no conclusion.
 const DEMAND_MIN: usize = 20;
+/// Lost time lowers the demand, but like a deadline by a factor of four at most.
+const USABLE_MIN: f64 = 0.25;
 
 /// What the timeline knows of the clients' time, in the nanoseconds of the history.
 pub(super) struct WorkingTime {
     pub(super) period: Range<u64>,
     /// For how long the cluster had to serve at its end. Zero if it did not recover, or need not.
     pub(super) recovery: Duration,
+    /// The time that the nodes and the harness have lost meanwhile.
+    pub(super) machine: Period,
     /// Whether other programs kept the run from the CPUs.
     pub(super) was_crowded_out: bool,
 }
@@ -55,7 +60,7 @@ impl WorkingTime {
             .try_for_each(|it| recorder.gap(it))
     }
 
-    fn gap(&self, load: &Load, history: &History) -> Option<Undecided> {
+    fn gap(&self, load: &Load, history: &History) -> Option<Gap> {
         let keyspace = load.workload.keyspace();
         let is_own = |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in(keyspace, key));
         let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
@@ -73,20 +78,24 @@ impl WorkingTime {
         if demand < DEMAND_MIN || served * 2 >= demand {
             return None;
         }
-        let (reason, cause) = match tally.failures.last() {
-            Some(last) if served * 2 < tally.ended => {
-                let (node, error) = (last.node.as_deref(), last.error.as_deref());
-                (
-                    Reason::LowLoad,
-                    format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply")),
-                )
-            }
-            _ if self.was_crowded_out => (Reason::Starved, "the machine was busy".to_owned()),
-            _ => (Reason::LowLoad, "the clients were waiting for replies".to_owned()),
+        let detail = |cause: &str| {
+            format!(
+                "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
+            )
         };
-        Some(reason.because(format!(
-            "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
-        )))
+        if let Some(last) = tally.failures.last().filter(|_| served * 2 < tally.ended) {
+            let (node, error) = (last.node.as_deref(), last.error.as_deref());
+            let cause = format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply"));
+            return Some(Reason::LowLoad.because(detail(&cause)).into());
+        }
+        let usable = 1.0 - self.machine.lost.div_duration_f64(self.machine.length);
+        Some(if served as f64 * 2.0 >= demand as f64 * usable.max(USABLE_MIN) {
+            Gap::scope(format!("the full load: {}", detail("the machine was busy")))
+        } else if self.was_crowded_out {
+            Reason::Starved.because(detail("the machine was busy")).into()
+        } else {
+            Reason::LowLoad.because(detail("the clients were waiting for replies")).into()
+        })
     }
 
     fn periods_without_faults(&self, history: &History) -> Vec<Range<u64>> {
@@ -141,8 +150,13 @@ mod tests {
         (rate, was_crowded_out): (serde_json::Value, bool),
         (every_ms, took_ms): (u64, u64),
         answer: impl Fn(u64) -> (&'static str, &'static str),
-    ) -> Option<Reason> {
-        let load = json!({ "workload": { "register": {} }, "clients": 1, "rate": rate });
+    ) -> Option<&'static str> {
+        let suite = json!({
+            "suite": "load", "cluster": { "nodes": 1, "target": "redis" },
+            "workloads": [{ "workload": { "register": {} }, "clients": 1, "rate": rate }],
+            "phases": { "warm-up": "1s", "faults": "0s", "recovery": "0s", "quiesce": "1s" },
+        });
+        let suite = crate::plan::suite::Suite::parse("load", &suite.to_string()).unwrap();
         let lines = (0..10_000 / every_ms).flat_map(|number| {
             let ((kind, node), time) = (answer(number), number * every_ms * MS);
             [("invoke", time), (kind, time + took_ms * MS)].map(|(kind, time)| {
@@ -153,9 +167,20 @@ mod tests {
             })
         });
         let history = History::parse(lines.collect::<String>().as_bytes()).unwrap();
-        let time =
-            WorkingTime { period: 0..10_000 * MS, recovery: Duration::ZERO, was_crowded_out };
-        time.gap(&yaml::parse(&load.to_string()).unwrap(), &history).map(|it| it.reason)
+        let machine = Period::new(
+            Duration::from_secs(10),
+            Duration::from_secs(if was_crowded_out { 9 } else { 0 }),
+        );
+        let time = WorkingTime {
+            machine,
+            period: 0..10_000 * MS,
+            recovery: Duration::ZERO,
+            was_crowded_out,
+        };
+        time.gap(&suite.workloads[0], &history).map(|it| match it {
+            Gap::Undecided(it) => it.reason.name(),
+            Gap::Scope(_) => "scope",
+        })
     }
 
     #[test]
@@ -163,8 +188,9 @@ mod tests {
         let sound = |rate, is_busy, pace| gap((rate, is_busy), pace, |_| ("ok", "n1"));
         assert_eq!(sound(json!(100), false, (10, 1)), None);
         assert_eq!(sound(json!(100), false, (18, 18)), None);
-        assert_eq!(sound(json!(100), false, (25, 25)), Some(Reason::LowLoad));
-        assert_eq!(sound(json!(100), true, (25, 1)), Some(Reason::Starved));
+        assert_eq!(sound(json!(100), false, (25, 25)), Some("low-load"));
+        assert_eq!(sound(json!(100), true, (25, 1)), Some("scope"));
+        assert_eq!(sound(json!(100), true, (100, 1)), Some("starved"));
         assert_eq!(sound(json!(100), false, (25, 1)), None, "a generator with little to send");
         assert_eq!(sound(json!({ "3s": 2000, "4s": 30 }), false, (25, 25)), None, "a burst");
         assert_eq!(sound(json!(null), false, (900, 900)), None, "no rate");
@@ -177,8 +203,8 @@ mod tests {
                 if it % one_in == 0 { ("ok", "n1") } else { ("fail", node) }
             })
         };
-        assert_eq!(failing(json!(100), 3, "n1"), Some(Reason::LowLoad));
-        assert_eq!(failing(json!(null), 3, "n1"), Some(Reason::LowLoad));
+        assert_eq!(failing(json!(100), 3, "n1"), Some("low-load"));
+        assert_eq!(failing(json!(null), 3, "n1"), Some("low-load"));
         assert_eq!(failing(json!(100), 2, "n1"), None);
         assert_eq!(failing(json!(100), 3, "n2"), None);
     }

@@ -133,13 +133,19 @@ impl Enumeration {
         };
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
-            if outcome.conclusion() == Verdict::Unknown {
+            // A server that fails only sometimes would pass in the end.
+            let has_symptom = outcome
+                .unlisted()
+                .iter()
+                .flat_map(|it| &it.undecided)
+                .any(checker::Undecided::may_be_a_bug);
+            if outcome.conclusion() == Verdict::Unknown && !has_symptom {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
                     std::mem::replace(&mut outcome, self.executor.run_plan(&plan, &directory)?);
                 // The retry decides the rest, but the known failures have occurred.
                 if let (Some(known), Some(mut earlier)) = (&mut outcome.known, earlier.known) {
-                    earlier.conclusion = Verdict::Valid;
+                    earlier.conclusion = known.conclusion;
                     known.merge(&earlier);
                 }
             }

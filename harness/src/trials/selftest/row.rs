@@ -31,7 +31,7 @@ impl Row {
     /// Returns whether the harness passed: invalid if it missed the bug or reported a violation of
     /// the control run, unknown if a run was inconclusive.
     pub(crate) fn verdict(&self) -> Verdict {
-        let searches = if self.missed == 0 { Verdict::Valid } else { Verdict::Invalid };
+        let searches = Verdict::of(self.missed > 0, &[]);
         Verdict::worst(self.controls.iter().copied().chain([searches]))
     }
 

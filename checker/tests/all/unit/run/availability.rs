@@ -89,7 +89,7 @@ impl Script {
         let text: String = lines.into_iter().map(|(_, line)| line).collect();
         let finding = judge.check(&History::parse(text.as_bytes()).unwrap());
         let names = finding.anomalies.iter().map(|anomaly| anomaly.name.clone()).collect();
-        (finding.verdict(), finding.summary, names)
+        (finding.verdict(), finding.summary_with_reasons(), names)
     }
 
     fn majority(&self) -> (Verdict, String, Vec<String>) {

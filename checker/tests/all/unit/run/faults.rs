@@ -22,7 +22,7 @@ fn cancellation(fault: u64) -> String {
 fn judged(lines: &str) -> (Verdict, String) {
     let history = History::parse(lines.as_bytes()).unwrap();
     let finding = Faults::new().at_least(2).check(&history);
-    (finding.verdict(), finding.summary)
+    (finding.verdict(), finding.summary_with_reasons())
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn a_fault_for_which_there_was_no_room_is_missed() {
     let finding = Faults::new().left_out(vec!["kill (faults[1])".into()]).check(&history);
     assert_eq!(finding.verdict(), Verdict::Unknown);
     assert_eq!(
-        finding.summary,
+        finding.summary_with_reasons(),
         "1 fault: the fault schedule had no room for kill (faults[1]) [reason: fault-not-scheduled]"
     );
 }

@@ -7,7 +7,7 @@ fn judged(value: &str) -> (Verdict, String) {
         "{{\"time\":1,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"quiesce\",\"value\":{value}}}"
     );
     let finding = Quiescence.check(&History::parse(line.as_bytes()).unwrap());
-    (finding.verdict(), finding.summary)
+    (finding.verdict(), finding.summary_with_reasons())
 }
 
 #[test]

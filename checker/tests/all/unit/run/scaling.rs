@@ -18,7 +18,7 @@ fn judged(decisions: &[(&str, u64, bool)]) -> (Verdict, String) {
     });
     let history = lines.collect::<String>() + &line("scale", "{\"decision\":\"hold\"}".to_owned());
     let finding = Scaling.check(&History::parse(history.as_bytes()).expect("a history"));
-    (finding.verdict(), finding.summary)
+    (finding.verdict(), finding.summary_with_reasons())
 }
 
 #[test]

@@ -205,6 +205,7 @@ unwritable:
   Load.rate: no limit
   Timeouts.startup|connect|final-reads: the limit differs between the waits of one run
   Trigger.operations.at-most: no limit
+  Waiver.nodes: all
   Workload.custom.model: it is inferred from the operations
   Workload.custom.operations: at least one is required
   Workload.register.final-keys: no limit
