@@ -271,7 +271,7 @@ fn nothing_is_owed_while_a_fault_holds_or_where_none_was() {
     script.turn(1000, "kill", "begin");
     let told = script.lives();
     assert_eq!(
-        told.summary,
+        told.summary_with_reasons(),
         "nothing was checked: fault 2 (kill) never ended [reason: fault-incomplete]"
     );
     assert_eq!(told.verdict(), Verdict::Unknown);

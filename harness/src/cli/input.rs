@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use rand::TryRng;
 
-use super::{Failure, compose, print_error};
+use super::{Failure, compose};
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::variables::Values;

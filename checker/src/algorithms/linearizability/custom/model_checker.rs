@@ -48,7 +48,7 @@ type Decoder<Context, T> = Box<dyn Fn(&Context, &Value) -> Option<T> + Send + Sy
 /// let text = r#"{"time":0,"process":0,"type":"invoke","f":"increment","key":"hits:1","value":2}
 /// {"time":1,"process":0,"type":"ok","f":"increment","key":"hits:1","value":4}
 /// "#;
-/// assert_eq!(checker.check(&History::parse(text.as_bytes())?).verdict, Verdict::Invalid);
+/// assert_eq!(checker.check(&History::parse(text.as_bytes())?).verdict(), Verdict::Invalid);
 /// # Ok::<(), checker::HistoryError>(())
 /// ```
 pub struct ModelChecker<M: SequentialModel> {
