@@ -208,6 +208,9 @@ pub struct Anomaly {
     /// The witness may have further transactions, which show why an edge exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cycle: Vec<Dependency>,
+    /// When it happened, in nanoseconds since the run began, if it has no operations that show this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<u64>,
 }
 
 impl Anomaly {
@@ -218,7 +221,21 @@ impl Anomaly {
         witness: Vec<Operation>,
         because: String,
     ) -> Anomaly {
-        Anomaly { kind, name: kind.name().to_owned(), key, witness, because, cycle: Vec::new() }
+        Anomaly {
+            kind,
+            name: kind.name().to_owned(),
+            key,
+            witness,
+            because,
+            cycle: Vec::new(),
+            time: None,
+        }
+    }
+
+    /// Returns when it became certain, for sorting. One without a time counts as found at the end.
+    pub fn occurred_at(&self) -> u64 {
+        let shown = |it: &Operation| it.ended.filter(|_| it.is_ok()).unwrap_or(it.began);
+        self.time.or_else(|| self.witness.iter().map(shown).max()).unwrap_or(u64::MAX)
     }
 
     /// Creates an anomaly with any `name`. Its kind is [`AnomalyKind::Custom`] unless the name is a built-in one.
@@ -230,7 +247,7 @@ impl Anomaly {
     ) -> Anomaly {
         let name = name.into();
         let kind = AnomalyKind::from_name(&name).unwrap_or_default();
-        Anomaly { kind, name, key, witness, because, cycle: Vec::new() }
+        Anomaly { kind, name, key, witness, because, cycle: Vec::new(), time: None }
     }
 }
 

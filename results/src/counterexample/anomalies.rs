@@ -1,13 +1,11 @@
 //! Selects the anomalies that a report shows in full. The others are only counted by name.
 //!
-//! A report should first show in how many *ways* a run is broken, then how often: eight stale reads in a row would hide
-//! a lost write behind them. So one anomaly of each name comes first, in the order of the findings, then a second of
-//! each name, and so on.
+//! A report leads with the earliest anomaly, because one corruption can cause many later ones. It should then show in
+//! how many *ways* a run is broken, and only then how often: eight stale reads in a row would hide a lost write behind
+//! them. So the earliest anomaly of each name comes first, then the second of each name, and so on.
 //!
-//! Among anomalies of the same name, those that happened during a fault come first, because the fault may explain them.
-//!
-//! Several checkers can find one anomaly, such as a stale read of a key. It is shown once, with the explanation of the
-//! first checker and the names of all.
+//! Several checkers can find one anomaly, such as a stale read of a key. It is shown once, with the earliest counterexample
+//! and the names of all.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +24,7 @@ pub(crate) const ON_A_TERMINAL: usize = 3;
 pub(crate) struct Found<'f> {
     /// The findings that contain the anomaly, each once. Never empty.
     pub(crate) by: Vec<&'f Finding>,
-    /// The anomaly as the first of these findings explains it.
+    /// Its earliest occurrence, as the first of these findings that has it explains it.
     pub(crate) anomaly: &'f Anomaly,
 }
 
@@ -47,7 +45,10 @@ impl<'f> Selection<'f> {
         most: usize,
     ) -> Selection<'f> {
         let mut all = distinct(findings);
-        all.sort_by_key(|found| in_force(found.anomaly, faults).next().is_none());
+        // Of simultaneous anomalies, one that a fault may explain comes first.
+        all.sort_by_cached_key(|found| {
+            (found.anomaly.occurred_at(), in_force(found.anomaly, faults).next().is_none())
+        });
         let mut shown = in_turn(all);
         let rest = shown.split_off(most.min(shown.len()));
         let mut more: Vec<(&str, usize)> = Vec::new();
@@ -87,12 +88,15 @@ fn distinct(findings: &[Finding]) -> Vec<Found<'_>> {
     for finding in findings {
         for anomaly in &finding.anomalies {
             let place = *places.entry(identity(anomaly)).or_insert(all.len());
-            match all.get_mut(place) {
-                None => all.push(Found { by: vec![finding], anomaly }),
-                Some(known) if known.by.iter().all(|by| !std::ptr::eq(*by, finding)) => {
-                    known.by.push(finding);
-                }
-                Some(_) => {}
+            let Some(known) = all.get_mut(place) else {
+                all.push(Found { by: vec![finding], anomaly });
+                continue;
+            };
+            if known.by.iter().all(|by| !std::ptr::eq(*by, finding)) {
+                known.by.push(finding);
+            }
+            if anomaly.occurred_at() < known.anomaly.occurred_at() {
+                known.anomaly = anomaly;
             }
         }
     }
@@ -191,6 +195,26 @@ mod tests {
         );
         assert_eq!(selection.shown[1].anomaly.because, "");
         assert!(selection.more.is_empty());
+    }
+
+    #[test]
+    fn the_earliest_anomaly_leads_whichever_checker_found_it() {
+        let at = |time, anomaly| Anomaly { time: Some(time), ..anomaly };
+        let findings = [
+            finding("recovery", vec![anomaly("convergence timeout", None, "")]),
+            finding("linearizability", vec![at(50, stale("a")), at(40, stale("b"))]),
+            finding("crashes", vec![at(30, anomaly("node crash", None, "n1"))]),
+            finding("stale-reads", vec![at(20, stale("a"))]),
+        ];
+        assert_eq!(
+            told(&Selection::of(&findings, &[], ON_A_PAGE)),
+            [
+                "stale read a: linearizability stale-reads",
+                "node crash -: crashes",
+                "convergence timeout -: recovery",
+                "stale read b: linearizability"
+            ]
+        );
     }
 
     #[test]

@@ -165,7 +165,7 @@ fn a_job_summary_shows_eight_anomalies_and_counts_the_rest() {
     let lost = "### lost acknowledged write of register:7";
     let crash = "### node crash";
     let [first, second, rest @ ..] = stale.each_ref().map(String::as_str);
-    assert_eq!(titles, [&[first, lost, crash, second, crash], &rest[..]].concat());
+    assert_eq!(titles, [&[lost, first, crash, second, crash], &rest[..]].concat());
     assert!(text.contains("\n\nAnd 5 more stale reads, in findings.json.\n"), "{text}");
     assert!(text.contains("Found by linearizability and stale-reads (register)."), "{text}");
 }

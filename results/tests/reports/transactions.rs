@@ -135,7 +135,7 @@ fn a_page_draws_real_time_unless_a_cycle_does_not_depend_on_it() {
     let drawn = |it: &str| (it.contains("A cycle of"), it.contains("counterexample in real time"));
     assert_eq!(
         sections.map(drawn).collect::<Vec<_>>(),
-        [(true, false), (true, false), (true, true), (false, true), (false, true)]
+        [(true, false), (false, true), (false, true), (true, false), (true, true)]
     );
     assert_eq!(page.matches(r#"<table class="levels">"#).count(), 4);
     for part in ["opposite orders.", "append.txn", "bank.transfer", "svg .edge.anti", "(long fork)"]

@@ -62,5 +62,5 @@ fn crashes(history: &History) -> impl Iterator<Item = (u64, Anomaly)> {
 
 fn anomaly(crash: &Crash, time: u64) -> Anomaly {
     let because = CrashCause::of(crash).explain(&crash.node, time);
-    Anomaly::new(AnomalyKind::NodeCrash, None, Vec::new(), because)
+    Anomaly { time: Some(time), ..Anomaly::new(AnomalyKind::NodeCrash, None, Vec::new(), because) }
 }
