@@ -53,15 +53,15 @@ struct Guesses {
 
 /// The value that an operation read from its register, and the value that it left there, if it
 /// happened.
-struct Deed<'l> {
-    entry: &'l Entry,
-    found: Option<Datum>,
-    left: Option<Datum>,
+pub(super) struct Deed<'l> {
+    pub(super) entry: &'l Entry,
+    pub(super) found: Option<Datum>,
+    pub(super) left: Option<Datum>,
 }
 
 impl Deed<'_> {
     /// Returns `None` if a register has no such operation.
-    fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Deed<'l>> {
+    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Deed<'l>> {
         let pair = ledger.words().members(entry.argument);
         let (found, left) = match ledger.function(entry) {
             Function::Read | Function::Write | Function::Delete | Function::Cas
@@ -268,7 +268,7 @@ impl UnknownInitial {
     }
 
     /// Returns the finding, and the guesses that it depends on.
-    fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
+    pub(super) fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
         let strict = self.0.check(history);
         if strict.verdict() != Verdict::Invalid {
             return (strict, Vec::new());
@@ -335,6 +335,8 @@ impl Checker for UnknownInitial {
     }
 
     fn check(&self, history: &History) -> Finding {
-        self.judge(history).0
+        let mut finding = self.judge(history).0;
+        self.complete_counterexamples(history, &mut finding);
+        finding
     }
 }

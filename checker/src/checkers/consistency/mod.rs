@@ -2,6 +2,7 @@
 
 pub(super) mod bank;
 pub(super) mod causal;
+mod initial_counterexample;
 pub(super) mod initial_value;
 pub(super) mod linearizability;
 pub(super) mod pipelines;

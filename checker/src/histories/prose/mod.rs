@@ -62,6 +62,21 @@ impl<'h> LabelledOperations<'h> {
         format!("Let {}.", enumerate(&parts.collect::<Vec<_>>()))
     }
 
+    /// Rewrites the `proof` about some `operations` of these with the labels that they have here, without its
+    /// introduction.
+    pub(crate) fn adopt(&self, proof: &str, operations: &[Operation]) -> String {
+        let earlier = LabelledOperations::new(operations);
+        let proof = proof.strip_prefix(&earlier.introduction()).unwrap_or(proof).trim_start();
+        let is_separator = |letter: char| !letter.is_alphanumeric();
+        let relabel = |piece: &str| {
+            let word = piece.trim_end_matches(is_separator);
+            let member = earlier.members.iter().find(|(_, label)| label == word);
+            member.map_or(word, |(operation, _)| self.label(operation)).to_owned()
+                + &piece[word.len()..]
+        };
+        proof.split_inclusive(is_separator).map(relabel).collect()
+    }
+
     /// Returns the operations, sorted by invocation.
     pub(crate) fn witness(&self) -> Vec<Operation> {
         self.members.iter().map(|(member, _)| (*member).clone()).collect()

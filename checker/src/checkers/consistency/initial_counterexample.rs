@@ -1,0 +1,187 @@
+//! Extends a counterexample until it is a violation by itself, whatever its register held at first.
+//!
+//! A checker assumes one initial value, and shows the fewest operations that contradict it. A lone read of 7 is such
+//! a counterexample, but a register may have begun as 7. The operations that rule this out belong to the proof.
+
+use hashbrown::{HashMap, HashSet};
+
+use super::initial_value::{Deed, UnknownInitial};
+use crate::canonical;
+use crate::event::Function;
+use crate::finding::{Anomaly, Finding, Verdict};
+use crate::histories::prose::{LabelledOperations, shorten};
+use crate::history::History;
+use crate::keyspace::Keyspace;
+use crate::ledger::{Datum, Entry, Ledger, Text};
+use crate::operation::Operation;
+use crate::verdict::reason::Reason;
+
+/// The most initial values that are ruled out for one key. Each costs a check of the history.
+const ROUNDS_MAX: usize = 4;
+
+/// Larger counterexamples are left as they are.
+const OPERATIONS_MAX: usize = 64;
+
+/// For each register, the number of the update that was acknowledged first.
+type FirstUpdates = HashMap<Option<Text>, Option<u32>>;
+
+/// An initial value under which a counterexample is no violation.
+#[derive(Clone, Copy)]
+struct Excuse<'h> {
+    /// An operation of the counterexample that may have found it.
+    reader: &'h Entry,
+    value: Datum,
+}
+
+impl UnknownInitial {
+    /// Extends the counterexamples of `finding`, which is about `history`.
+    pub(super) fn complete_counterexamples(&self, history: &History, finding: &mut Finding) {
+        // Runs of schism begin with an empty store.
+        if finding.anomalies.is_empty() || !history.phases().is_empty() {
+            return;
+        }
+        let (ledger, registers) = (history.ledger(), first_updates(history.ledger()));
+        let has_guesses = finding.reasons().contains(&Reason::InitialValue);
+        let excuse = |anomaly: &Anomaly| self.excuse(ledger, &registers, anomaly, has_guesses);
+        let mut open: Vec<&mut Anomaly> = finding.anomalies.iter_mut().collect();
+        for _ in 0..ROUNDS_MAX {
+            let (mut excused, mut keys) = (Vec::new(), HashSet::new());
+            for anomaly in open {
+                if let Some(excuse) = excuse(anomaly)
+                    && !self.add_earlier_update(
+                        ledger,
+                        registers[&excuse.reader.key],
+                        excuse,
+                        anomaly,
+                    )
+                    && keys.insert(excuse.reader.key)
+                {
+                    excused.push((anomaly, excuse));
+                }
+            }
+            if excused.is_empty() {
+                return;
+            }
+            open = self.add_other_violations(history, excused);
+        }
+    }
+
+    fn excuse<'h>(
+        &self,
+        ledger: &'h Ledger,
+        registers: &FirstUpdates,
+        anomaly: &Anomaly,
+        has_guesses: bool,
+    ) -> Option<Excuse<'h>> {
+        let entry = |operation: &Operation| {
+            let at =
+                ledger.entries().binary_search_by_key(&operation.invoked, |it| it.invoked as usize);
+            let entry = &ledger.entries()[at.ok()?];
+            (operation.f != Function::ReadReplica && registers.contains_key(&entry.key))
+                .then_some(entry)
+        };
+        let mut entries: Vec<&Entry> = anomaly.witness.iter().map(entry).collect::<Option<_>>()?;
+        if !(1..=OPERATIONS_MAX).contains(&entries.len()) {
+            return None;
+        }
+        entries.sort_by_key(|it| it.invoked);
+        let alone = canonical::replay(&anomaly.witness);
+        let (finding, guesses) = self.judge(&alone);
+        match (finding.verdict(), guesses.first()) {
+            (Verdict::Invalid, _) => None,
+            (_, Some(guess)) => {
+                let at = alone.ledger().entries().iter().position(|it| it.invoked == guess.read)?;
+                Some(Excuse { reader: entries[at], value: Deed::of(ledger, entries[at])?.found? })
+            }
+            // The checker has assumed another initial value than nil.
+            (_, None) => {
+                let finds_nil =
+                    |it: &&Entry| Deed::of(ledger, it).and_then(|it| it.found) == Some(Datum::Nil);
+                let reader = entries.into_iter().find(finds_nil).filter(|_| has_guesses)?;
+                Some(Excuse { reader, value: Datum::Nil })
+            }
+        }
+    }
+
+    /// Adds the register's `first_update`, if that has replaced the initial value in time. Returns whether it did.
+    fn add_earlier_update(
+        &self,
+        ledger: &Ledger,
+        first_update: Option<u32>,
+        excuse: Excuse<'_>,
+        anomaly: &mut Anomaly,
+    ) -> bool {
+        let Some(update) = first_update.filter(|it| ledger.entry(*it).precedes(excuse.reader))
+        else {
+            return false;
+        };
+        let update = ledger.operation(update);
+        let cast = LabelledOperations::new(anomaly.witness.iter().chain([&update]));
+        let witness = cast.witness();
+        if self.judge(&canonical::replay(&witness)).0.verdict() != Verdict::Invalid {
+            return false;
+        }
+        anomaly.because = format!(
+            "{} {} Nor can {} be the initial value, because {} was acknowledged before {} began.",
+            cast.introduction(),
+            cast.adopt(&anomaly.because, &anomaly.witness),
+            shorten(&ledger.value(excuse.value)),
+            cast.label(&update),
+            cast.label_at(excuse.reader.invoked as usize),
+        );
+        anomaly.witness = witness;
+        true
+    }
+
+    /// Adds to each anomaly the violation that its key has under the excuse. Returns those that have grown.
+    fn add_other_violations<'a>(
+        &self,
+        history: &History,
+        excused: Vec<(&'a mut Anomaly, Excuse<'_>)>,
+    ) -> Vec<&'a mut Anomaly> {
+        let ledger = history.ledger();
+        let initial: Vec<_> = excused.iter().map(|(_, it)| (it.reader.key, it.value)).collect();
+        let others = self.0.check(&history.with_initial(&initial)).anomalies;
+        let mut by_key = HashMap::new();
+        for other in &others {
+            for operation in &other.witness {
+                by_key.entry(operation.key.as_deref().unwrap_or_default()).or_insert(other);
+            }
+        }
+        let grow = |(anomaly, excuse): (&'a mut Anomaly, Excuse<'_>)| {
+            let other = by_key.get(ledger.key(excuse.reader))?;
+            *anomaly = unite(anomaly, other, &shorten(&ledger.value(excuse.value)))?;
+            Some(anomaly)
+        };
+        excused.into_iter().filter_map(grow).collect()
+    }
+}
+
+/// Combines `own` with the `other` violation that exists if the register began as `initial`. `None` if that adds nothing.
+fn unite(own: &Anomaly, other: &Anomaly, initial: &str) -> Option<Anomaly> {
+    let cast = LabelledOperations::new(own.witness.iter().chain(&other.witness));
+    let witness = cast.witness();
+    let because = format!(
+        "{} {} Suppose instead that the register began as {initial}. {}",
+        cast.introduction(),
+        cast.adopt(&own.because, &own.witness),
+        cast.adopt(&other.because, &other.witness),
+    );
+    // A violation that needs all the operations describes them best.
+    let named = if witness.len() == other.witness.len() { other } else { own };
+    (witness.len() > own.witness.len()).then(|| Anomaly { witness, because, ..named.clone() })
+}
+
+fn first_updates(ledger: &Ledger) -> FirstUpdates {
+    let mut registers = FirstUpdates::new();
+    for key in ledger.by_key(&Keyspace::all()) {
+        let deed = |number: &u32| Some((*number, Deed::of(ledger, ledger.entry(*number))?));
+        if key.entries.iter().all(|number| deed(number).is_some()) {
+            let updates = key.entries.iter().filter_map(deed).filter(|(_, it)| it.left.is_some());
+            let first =
+                updates.filter_map(|(number, it)| Some((it.entry.returned()?, number))).min();
+            registers.insert(key.key, first.map(|(_, number)| number));
+        }
+    }
+    registers
+}
