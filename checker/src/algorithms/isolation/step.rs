@@ -153,13 +153,30 @@ impl<'w> StepParser<'w> {
         let Datum::List(reply) = entry.reply else { return Some(entry.argument) };
         let (reply, asked) =
             (self.words.items(reply), self.words.members(entry.argument).unwrap_or_default());
-        // A reply that leaves out writes would make their values look like garbage.
-        let is_complete = reply.len() >= asked.len();
+        // A reply that leaves out or changes writes would make their values look like garbage, or hide their loss.
+        let mut replied = reply.iter();
+        let is_complete = asked.iter().all(|asked| replied.any(|done| self.answers(*done, *asked)));
         if entry.is_ok() {
             return is_complete.then_some(entry.reply);
         }
         let has_steps = is_complete && reply.iter().all(|step| self.step(*step).is_some());
         Some(if has_steps { entry.reply } else { entry.argument })
+    }
+
+    /// Whether the step `done` of a reply can be the step `asked` of its invocation. An invocation may have a
+    /// placeholder for what the client computes: nil for a key, and anything but a positive integer for a value.
+    #[inline]
+    fn answers(&self, done: Datum, asked: Datum) -> bool {
+        if done == asked {
+            return true;
+        }
+        let (Some(done), Some(asked)) = (self.step(done), self.step(asked)) else { return true };
+        let is_other_value = asked.action != Action::Read
+            && matches!(asked.value, Datum::Int(1..))
+            && done.value != asked.value;
+        (done.action, done.is_select) == (asked.action, asked.is_select)
+            && (done.key == asked.key || asked.key.is_nil())
+            && !is_other_value
     }
 
     fn parse_plain(&self, entry: &Entry, key: Datum, steps: &mut Vec<Step>) -> Option<()> {

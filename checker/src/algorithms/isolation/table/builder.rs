@@ -113,7 +113,7 @@ fn outside_transactions(ledger: &Ledger, mut numbers: Vec<u32>) -> Option<String
 fn no_transaction(ledger: &Ledger, entry: &Entry) -> String {
     format!(
         "the {} of line {} is not a list of steps such as [\"append\", key, 1], [\"w\", key, 1] \
-         and [\"r\", key, null], or its reply does not repeat them all, with versions as integers",
+         and [\"r\", key, null], or its reply does not repeat their functions, keys and written values, with versions as integers",
         ledger.function(entry),
         entry.invoked + 1
     )

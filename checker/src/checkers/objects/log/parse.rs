@@ -268,6 +268,12 @@ impl<'h> Parser<'h> {
         for (index, step) in results.iter().chain(requests.iter().skip(results.len())).enumerate() {
             allow_logged(consumer);
             let (f, arguments) = members(ledger, *step).split_first()?;
+            let request = requests.get(index).map(|it| members(ledger, *it));
+            // The first two members of a send are its name and its key.
+            let shared = if name(ledger, *f)? == "send" { 2 } else { 1 };
+            if request.is_some_and(|it| it.get(..shared) != members(ledger, *step).get(..shared)) {
+                return None;
+            }
             match (name(ledger, *f)?, arguments) {
                 ("send", &[key, result]) => {
                     let sent = members(ledger, *requests.get(index)?).get(2)?;
