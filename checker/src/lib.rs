@@ -90,6 +90,7 @@ pub use finding::{
     Anomaly, AwaitedData, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict,
 };
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
+pub use histories::input_report::{IgnoredField, InputReport};
 pub use histories::mixed_types::mixed_types;
 #[doc(hidden)]
 pub use histories::objects::{Effect, object_effect, object_operation};

@@ -14,6 +14,7 @@ use crate::format::options::Order;
 use crate::format::syntax::ParsedEvent;
 use crate::format::tuples::{Independent, Tuples};
 use crate::format::usual::{FastEvent, Field, Syntax};
+use crate::histories::input_report::InputReport;
 use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
 
@@ -33,7 +34,7 @@ pub(super) struct HistoryImporter {
     /// Whether the time of any event was before that of an earlier line.
     goes_back: bool,
     order: Order,
-    warnings: Vec<String>,
+    pub(super) report: InputReport,
 }
 
 impl HistoryImporter {
@@ -52,7 +53,7 @@ impl HistoryImporter {
             time: 0,
             goes_back: false,
             order: Order::Lines,
-            warnings: Vec::new(),
+            report: InputReport::default(),
         }
     }
 
@@ -106,13 +107,8 @@ impl HistoryImporter {
             self.waiting = sorted(waiting)?;
         }
         self.catch_up()?;
-        let history = History::of(self.pairing).with_warnings(self.warnings);
+        let history = History::of(self.pairing).with_input(self.report);
         Ok(if self.goes_back { history.whose_times_go_back() } else { history })
-    }
-
-    /// Adds a warning about something that was left out.
-    pub(super) fn warn(&mut self, warning: String) {
-        self.warnings.push(warning);
     }
 
     /// Handles a file that ends within the event on this line. The events before it are the
@@ -121,7 +117,7 @@ impl HistoryImporter {
         if self.pairing.lines() == 0 && self.waiting.is_empty() {
             return Err(HistoryError::Truncated { line });
         }
-        self.warn(cut_short(line));
+        self.report.truncate(cut_short(line));
         Ok(())
     }
 

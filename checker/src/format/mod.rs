@@ -81,6 +81,9 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     input.head[..title].iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
     let (kind, cut) = (json::kind_of(&input.head), input.cut());
     let is_numbered = memchr::memmem::find(&input.head, b":index ").is_some();
+    let has_events =
+        format == Format::JsonLines && matches!(kind, json::Kind::Own | json::Kind::Events);
+    let ignored_fields = if has_events { json::ignored_fields(&input.head) } else { Vec::new() };
     let (whole, independent) = (input.into_reader(), options.independent);
     let has_own_format = matches!((format, &kind), (Format::JsonLines, json::Kind::Own));
     let history = match (format, kind) {
@@ -98,15 +101,16 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     }?;
     // Jepsen numbers events in their order, which is then certain.
     let history = if is_numbered { history.whose_order_is_certain() } else { history };
-    let mut warnings = history.warnings().to_vec();
+    let mut report = history.input().clone();
+    report.ignored_fields.extend(ignored_fields);
     if title > 0 {
-        warnings.insert(0, "text before the first event was skipped".to_owned());
+        report.warnings.insert(0, "text before the first event was skipped".to_owned());
     }
     if cut.get() {
         if history.ledger().entries().is_empty() && history.nemesis().is_empty() {
             return Err(HistoryError::Truncated { line: 1 });
         }
-        warnings.push("the compressed file is truncated: checked up to that point".to_owned());
+        report.truncate("the compressed file is truncated: checked up to that point".to_owned());
     }
-    Ok(history.without_foreign_notes(has_own_format).with_warnings(warnings))
+    Ok(history.without_foreign_notes(has_own_format).with_input(report))
 }

@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock};
 use crate::event::{Event, FINAL, Function, Kind, Note, Process, Value};
 use crate::fault::{self, FaultWindow};
 use crate::histories::etcd::EtcdReport;
+use crate::histories::input_report::InputReport;
 use crate::histories::pairing::Pairing;
 use crate::histories::{
     notes::{Phase, RunNote, foreign},
@@ -32,7 +33,7 @@ pub struct History {
     /// The line number of each nemesis event.
     nemesis_lines: Vec<u32>,
     lines: u32,
-    warnings: Vec<String>,
+    input: InputReport,
     times_go_back: bool,
     revisions: Option<Arc<History>>,
     etcd_report: Option<Arc<EtcdReport>>,
@@ -129,9 +130,9 @@ impl History {
         History { events: OnceLock::new(), operations: OnceLock::new(), ..self }
     }
 
-    /// Returns this history with the warnings of the parser.
-    pub(crate) fn with_warnings(self, warnings: Vec<String>) -> History {
-        History { warnings, ..self }
+    /// Returns this history with the report of its parser.
+    pub(crate) fn with_input(self, input: InputReport) -> History {
+        History { input, ..self }
     }
 
     pub(crate) fn with_etcd_report(self, report: EtcdReport, revisions: History) -> History {
@@ -177,7 +178,12 @@ impl History {
 
     /// Returns what the parser corrected or left out, each with its line number.
     pub fn warnings(&self) -> &[String] {
-        &self.warnings
+        &self.input.warnings
+    }
+
+    /// Returns what the parser skipped or could not interpret.
+    pub fn input(&self) -> &InputReport {
+        &self.input
     }
 
     /// Whether the events have times. If not, line numbers stand for times.

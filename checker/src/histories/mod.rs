@@ -5,6 +5,7 @@ pub(crate) mod etcd;
 pub mod event;
 pub mod fault;
 pub mod history;
+pub(crate) mod input_report;
 pub(crate) mod key_types;
 pub mod keyspace;
 pub mod ledger;

@@ -12,13 +12,17 @@ use crate::ledger::{Datum, Entry, Ledger};
 
 const ACKNOWLEDGEMENTS: [&str; 7] = ["", "ok", "done", "success", "acquired", "released", "stored"];
 
+/// Whether `word`, as the result of an update, only says that it succeeded.
+pub(crate) fn is_acknowledgement(word: &str) -> bool {
+    ACKNOWLEDGEMENTS.iter().any(|known| word.eq_ignore_ascii_case(known))
+}
+
 /// Whether `entry` returned something other than an acknowledgement or its argument.
 pub(crate) fn has_result(ledger: &Ledger, entry: &Entry) -> bool {
     match entry.replied().filter(|reply| *reply != entry.argument) {
         None | Some(Datum::Nil | Datum::Bool(true)) => false,
         Some(Datum::Text(text) | Datum::Literal(text)) => {
-            let word = ledger.words().str(text).trim_start_matches(':');
-            !ACKNOWLEDGEMENTS.iter().any(|known| word.eq_ignore_ascii_case(known))
+            !is_acknowledgement(ledger.words().str(text).trim_start_matches(':'))
         }
         Some(_) => true,
     }

@@ -74,10 +74,7 @@ macro_rules! property_table {
                 |cx| Box::new(Service::new(cx.keyspace));
             /// Each record of a log has one offset, and polls return the records in order and without gaps.
             Log: named("log").on(&["log"]),
-                |cx| Box::new(objects::log::Log {
-                    keyspace: cx.keyspace,
-                    allows_unpolled: cx.terms.allows_unpolled,
-                });
+                |cx| Box::new(objects::log::Log { keyspace: cx.keyspace });
             /// Each read of a counter includes all earlier adds, and otherwise only whole adds that
             /// may have happened.
             Counter: named("counter").on(&["counter"]),

@@ -26,8 +26,6 @@ pub struct Terms {
     pub budget: Budget,
     /// The total and the accounts of banks.
     pub bank: BankSetup,
-    /// Whether a log is valid although no poll reached its last records.
-    pub allows_unpolled: bool,
     /// Which updates of a register must win over earlier ones, for `lost-writes` and `resurrection`.
     pub conflicts: Conflicts,
 }

@@ -70,7 +70,7 @@ impl Selector<'_> {
     fn checkers(&self) -> Checkers {
         let Selector { hints, terms, .. } = self;
         let ledger = self.history.ledger();
-        let mut activity = Activity::new(self.keyspace.clone());
+        let mut activity = Activity::new(self.keyspace.clone()).where_failed_cas(terms.failed_cas);
         let of_objects =
             if terms.model.is_none() { infer_properties(ledger, self.keyspace) } else { &[] };
         let is_pipelined = hints.asks(&pipeline::function())

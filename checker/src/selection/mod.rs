@@ -22,7 +22,7 @@ use crate::event::Function;
 use crate::finding::{Checker, Finding, Verdict};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::model::ModelHints;
+use crate::model::{FailedCas, ModelHints};
 use crate::notes;
 use crate::properties::Property;
 use crate::properties::terms::Terms;
@@ -118,14 +118,22 @@ fn keyspaces(history: &History) -> Vec<Keyspace> {
 }
 
 /// Returns an unknown finding of [`Activity`] for each keyspace in which `promises` would hold only
-/// because all reads or all updates failed.
-pub fn inactivity(history: &History, promises: &[Property]) -> Vec<Finding> {
+/// because all reads or all updates failed, or nothing was read.
+pub fn inactivity(history: &History, promises: &[Property], failed_cas: FailedCas) -> Vec<Finding> {
     let is_about_failures = |it: &Property| *it == Property::Service || it.is_deadline();
     let has_clients = history.ledger().functions().iter().any(|f| *f != Function::ReadReplica);
     if promises.iter().all(is_about_failures) || !has_clients {
         return Vec::new();
     }
-    let findings = keyspaces(history).into_iter().map(|it| Activity::new(it).check(history));
+    let ignores_replicas = |it: &Property| {
+        use Property::{Causal, Linearizability, Sequential, Sessions, StaleReads};
+        matches!(it, Linearizability | StaleReads | Sequential | Causal | Sessions)
+    };
+    let activity = |keyspace| match Activity::new(keyspace).where_failed_cas(failed_cas) {
+        activity if promises.iter().any(ignores_replicas) => activity.needing_ordinary_reads(),
+        activity => activity,
+    };
+    let findings = keyspaces(history).into_iter().map(|it| activity(it).check(history));
     findings.filter(|finding| finding.verdict() != Verdict::Valid).collect()
 }
 

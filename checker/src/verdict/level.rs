@@ -164,8 +164,8 @@ impl Level {
         Level { isolation: Isolation::Serializable, order: ClientOrder::RealTime };
 
     /// Causal consistency in its usual sense, which includes the order of each process.
-    pub(crate) const CAUSAL: Level =
-        Level { isolation: Isolation::Causal, order: ClientOrder::Process };
+    #[doc(hidden)]
+    pub const CAUSAL: Level = Level { isolation: Isolation::Causal, order: ClientOrder::Process };
 
     /// Returns every level. No level implies a later one.
     pub fn all() -> impl DoubleEndedIterator<Item = Level> {

@@ -13,6 +13,8 @@ mod corpus;
 #[cfg(test)]
 mod custom;
 #[cfg(test)]
+mod doubts;
+#[cfg(test)]
 mod fifo;
 #[cfg(test)]
 mod foreign;

@@ -34,6 +34,11 @@ pub(super) struct AccessArguments {
 }
 
 impl AccessArguments {
+    /// Returns the files that the options name.
+    pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.tls_ca.iter().chain(&self.password_file)
+    }
+
     /// Reads the CAs and the password.
     pub(super) fn options(&self) -> Result<ConnectOptions> {
         let mut options = ConnectOptions::default();
@@ -63,7 +68,7 @@ pub(super) struct ServerArguments {
     #[arg(value_name = "ADDRESS")]
     address: Address,
     #[command(flatten)]
-    access: AccessArguments,
+    pub(super) access: AccessArguments,
 }
 
 impl ServerArguments {

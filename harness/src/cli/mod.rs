@@ -39,6 +39,7 @@ mod members;
 mod network;
 mod node;
 mod node_config;
+mod output_guard;
 mod profile;
 mod recording;
 mod recover;

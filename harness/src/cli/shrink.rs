@@ -9,6 +9,7 @@ use results::batch::Run;
 use results::{Bundle, shell_word};
 
 use super::execution::Execution;
+use super::output_guard::OutputGuard;
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::{Failure, command_name, default_runs, print_error, say};
@@ -67,6 +68,13 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let directory = reproduction.directory()?;
     let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
     let out = reproduction.resolve(&out)?;
+    if arguments.out.is_some() {
+        let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
+        let is_result = || trials::shrink::is_result(&out);
+        guard
+            .allow_only("--out", &out, "an earlier result of shrink", is_result)
+            .map_err(Failure::usage)?;
+    }
     let _entered = reproduction.enter()?;
     let plan = reproduction.plan()?;
     let default_limit = Duration::from_mins(2) + plan.working_time() * 10;

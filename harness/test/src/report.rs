@@ -88,6 +88,14 @@ impl Report {
                 items(&finding["anomalies"]).map(|it| format!("  {}", text(&it["because"]))),
             );
         }
+        for waived in items(&checked["findings"]).flat_map(|it| items(&it["waived"])) {
+            lines.push(format!(
+                "Waived: {} ({})",
+                text(&waived["reason"]),
+                text(&waived["waiver"])
+            ));
+        }
+        lines.extend(items(&checked["remedies"]).map(|it| text(it).to_owned()));
         Report {
             verdict,
             passes: verdict == Verdict::Valid,

@@ -63,7 +63,7 @@ pub enum Conclusion {
     Incomplete,
     /// A run is invalid, or a required known failure did not occur.
     Invalid,
-    /// There are only commands under `schism up`, and all have passed. No property was checked.
+    /// There are only commands under `schism up`, and all have passed; or a snapshot accepts an unknown history.
     Passed,
 }
 

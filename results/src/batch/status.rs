@@ -23,7 +23,7 @@ pub enum Status {
     Valid,
     /// Only known failures occurred.
     Known,
-    /// The user's command under `schism up` succeeded. That is no verdict on the cluster.
+    /// The user's command under `schism up` succeeded, or an unknown history matches its snapshot. That is no verdict.
     Passed,
 }
 

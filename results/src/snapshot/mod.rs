@@ -43,7 +43,7 @@ impl Snapshot {
         let mut lines =
             vec![HEADER.to_owned(), format!("verdict: {}", worst(findings)), String::new()];
         let mut checkers = BTreeMap::<String, Vec<&Finding>>::new();
-        for finding in findings.iter().filter(|it| !is_passed_self_check(it)) {
+        for finding in findings.iter().filter(|it| it.is_waived() || !is_passed_self_check(it)) {
             checkers.entry(qualified_name(finding)).or_default().push(finding);
         }
         for (name, findings) in checkers {
@@ -51,7 +51,11 @@ impl Snapshot {
             let is_partial = verdict == Verdict::Invalid
                 && findings.iter().any(|it| it.undecided_part().is_some());
             let remark = if is_partial { ", and partly unknown" } else { "" };
-            lines.push(format!("{}: {verdict}{remark}", name.trim_start_matches('/')));
+            let waived = findings.iter().flat_map(|it| &it.waived).map(|it| it.gap.reason);
+            let waived = waived.sorted().dedup().join(", ");
+            let waived =
+                if waived.is_empty() { waived } else { format!(", with a waiver for {waived}") };
+            lines.push(format!("{}: {verdict}{remark}{waived}", name.trim_start_matches('/')));
             let anomalies = findings.iter().flat_map(|finding| {
                 finding.anomalies.iter().map(|it| counterexample::lines(finding, it))
             });

@@ -1,7 +1,7 @@
 //! Checks that the history has operations whose results could have been wrong.
 //!
 //! A run in which no operation succeeded keeps every promise and proves nothing. The same is true
-//! if all reads failed, or all updates. This checker never reports `Invalid`: it reports `Unknown`
+//! if all reads failed, or all updates, or nothing was read. This checker never reports `Invalid`: it reports `Unknown`
 //! in these cases, in which the other checkers would report `Valid` for lack of evidence.
 //!
 //! A transaction counts as a read if one of its steps reads, and as an update if one does not.
@@ -12,10 +12,11 @@ use crate::event::Function;
 use crate::finding::{Checker, Finding};
 use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
+use crate::histories::results::has_result;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::model::Taken;
+use crate::model::{FailedCas, Taken};
 use crate::operation::Operation;
 use crate::verdict::reason::Reason;
 
@@ -24,12 +25,20 @@ pub struct Activity {
     keyspace: Keyspace,
     taken: Option<Taken>,
     needs_updates: bool,
+    counts_replica_reads: bool,
+    failed_cas: FailedCas,
 }
 
 impl Activity {
     /// Checks the clients of `keyspace`.
     pub fn new(keyspace: impl Into<Keyspace>) -> Activity {
-        Activity { keyspace: keyspace.into(), taken: None, needs_updates: false }
+        Activity {
+            keyspace: keyspace.into(),
+            taken: None,
+            needs_updates: false,
+            counts_replica_reads: true,
+            failed_cas: FailedCas::DidNotHappen,
+        }
     }
 
     /// Also reports `Unknown` if there were updates and none was acknowledged. A short history of a
@@ -37,6 +46,18 @@ impl Activity {
     #[must_use]
     pub fn needing_updates(self) -> Activity {
         Activity { needs_updates: true, ..self }
+    }
+
+    /// Does not accept local replica reads in place of ordinary ones, for properties that ignore them.
+    #[must_use]
+    pub(crate) fn needing_ordinary_reads(self) -> Activity {
+        Activity { counts_replica_reads: false, ..self }
+    }
+
+    /// Says whether a failed compare-and-set counts as a read.
+    #[must_use]
+    pub(crate) fn where_failed_cas(self, failed_cas: FailedCas) -> Activity {
+        Activity { failed_cas, ..self }
     }
 
     /// Also names the guessed model of the keys in the summary.
@@ -71,13 +92,17 @@ impl Checker for Activity {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let seen = Seen::of(history.ledger(), &self.keyspace);
+        let seen = Seen::of(history.ledger(), &self.keyspace, self.failed_cas);
         let asked = count(seen.all.asked, "operation");
         let result = if let Some(why) = seen.idle(self.needs_updates) {
             let errors = self.most_frequent_error(history);
             let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
             Reason::NothingSucceeded
                 .unknown(format!("nothing was checked: {asked} invoked, {why}{errors}"))
+        } else if seen.is_blind(self.counts_replica_reads) && history.etcd_report().is_none() {
+            // In an etcd report, every reply has a revision.
+            Reason::NoReads
+                .unknown(format!("nothing was checked: {asked} invoked, and none of them reads"))
         } else if seen.has_transactions {
             Ok(format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
         } else {
@@ -112,6 +137,7 @@ impl Sort {
 
 /// The operations of clients, and how they ended.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
 struct Seen {
     all: Sort,
     reads: Sort,
@@ -120,6 +146,9 @@ struct Seen {
     nil_reads: usize,
     /// Whether an ordinary final read returned a value.
     has_final_value: bool,
+    /// Whether an acknowledged operation other than a local replica read shows something of the state.
+    has_observation: bool,
+    has_replica_read: bool,
     /// If there are transactions, `reads` and `updates` count steps, until one of each was acknowledged.
     has_transactions: bool,
 }
@@ -129,14 +158,29 @@ fn is_ordinary(version: Option<&str>) -> bool {
     version.is_some_and(|it| it == Operation::ORDINARY_READ || it.starts_with("INFERRED"))
 }
 
+/// Whether the outcome of operation `number` depends on the state, apart from the steps of transactions.
+fn observes_state(ledger: &Ledger, number: u32, failed_cas: FailedCas) -> bool {
+    let entry = ledger.entry(number);
+    match ledger.function(entry) {
+        Function::Txn => false,
+        Function::ReadReplica => entry.is_ok() && is_ordinary(ledger.version(number)),
+        Function::Cas if ledger.was_declined(entry) => failed_cas == FailedCas::ObservedDifference,
+        Function::Cas | Function::Acquire | Function::Release | Function::Generate => entry.is_ok(),
+        _ => has_result(ledger, entry),
+    }
+}
+
 impl Seen {
-    fn of(ledger: &Ledger, keyspace: &Keyspace) -> Seen {
+    fn of(ledger: &Ledger, keyspace: &Keyspace, failed_cas: FailedCas) -> Seen {
         let (mut seen, mut others) = (Seen::default(), Sort::default());
         // In the order of the file: key by key, nearly every entry would be a cache miss.
         let entries = ledger.entries().iter().zip(0..);
         for (entry, number) in entries.filter(|(entry, _)| keyspace.covers(ledger.key(entry))) {
+            seen.has_observation =
+                seen.has_observation || observes_state(ledger, number, failed_cas);
             match ledger.function(entry) {
                 Function::ReadReplica => {
+                    seen.has_replica_read = true;
                     seen.has_final_value |= entry.replied().is_some_and(|it| it != Datum::Nil)
                         && is_ordinary(ledger.version(number));
                     continue;
@@ -154,8 +198,19 @@ impl Seen {
             }
             seen.all.add(ledger, entry);
         }
-        // An acknowledged `init` must not hide that every write failed.
-        if seen.updates.asked == 0 { Seen { updates: others, ..seen } } else { seen }
+        if seen.updates.asked > 0 {
+            // An acknowledged `init` must not hide that every write failed.
+            return seen;
+        }
+        // The outcome of an operation without a model may depend on anything.
+        Seen { has_observation: seen.has_observation || others.ok > 0, updates: others, ..seen }
+    }
+
+    /// Whether no operation could have shown that an update was lost.
+    fn is_blind(&self, counts_replica_reads: bool) -> bool {
+        self.reads.asked == 0
+            && !self.has_observation
+            && !(counts_replica_reads && self.has_replica_read)
     }
 
     fn add_transaction(&mut self, ledger: &Ledger, entry: &Entry) {

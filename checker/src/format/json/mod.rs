@@ -14,6 +14,7 @@
 mod deeds;
 mod etcd_revisions;
 mod event;
+mod extra_fields;
 mod form;
 pub(super) mod objects;
 mod porcupine;
@@ -30,6 +31,7 @@ use crate::format::history_importer::HistoryImporter;
 use crate::format::options::Order;
 use crate::format::text::scan::Scan;
 use crate::format::tuples::Independent;
+use crate::histories::input_report::IgnoredField;
 use crate::history::{History, HistoryError};
 
 /// The kind of objects in a file.
@@ -88,6 +90,11 @@ fn may_have_tuples(event: &Event) -> bool {
     event.key.is_none() && event.process != Process::Nemesis && has_place_for_key
 }
 
+/// Returns the ignored fields of the events in `head`. The parsers skip such fields too fast to examine them.
+pub(super) fn ignored_fields(head: &[u8]) -> Vec<IgnoredField> {
+    extra_fields::ExtraFields::of_events(head).finish()
+}
+
 /// Parses events in any layout.
 pub(super) fn read(
     reader: impl Read,
@@ -133,8 +140,8 @@ pub(super) fn read_spans(reader: impl Read) -> Result<History, HistoryError> {
     let mut objects = Objects::new(reader, b"\n{");
     let mut spans = spans::Spans::default();
     let mut importer = HistoryImporter::new(Independent::No);
-    while objects.next(&mut importer)?.is_some() {
-        let taken = spans.take(objects.text());
+    while let Some(line) = objects.next(&mut importer)? {
+        let taken = spans.take(objects.text(), line);
         taken.map_err(|(at, message)| objects.mistake(at, message))?;
     }
     spans.write(&mut importer)?;

@@ -13,19 +13,26 @@ use std::collections::HashMap;
 use serde::Deserialize;
 
 use super::deeds::{KeyOperations, When};
+use super::extra_fields::{
+    Acknowledged, ExtraFields, Fields, OperationKind, mentions_failure, reports_failure,
+    reports_success,
+};
 use super::form::{parse_exact, with_exact_numbers};
 use crate::format::history_importer::HistoryImporter;
 use crate::format::syntax::Form;
 use crate::histories::key_types::KeyTypes;
+use crate::histories::results::is_acknowledgement;
 use crate::history::HistoryError;
 use crate::ledger::Words;
 
 /// The key of operations that name none.
 const ONLY_KEY: &str = "register";
+/// A longer result of a read is data, whatever words it has.
+const ERROR_BYTES_MAX: usize = 80;
 /// Times with a fraction are in seconds.
 const NANOS: f64 = 1e9;
 
-/// The fields of an operation; unknown ones are ignored.
+/// The fields of an operation.
 #[derive(Deserialize)]
 struct Raw<'t> {
     #[serde(borrow, default, alias = "client", alias = "client_id", alias = "worker")]
@@ -55,6 +62,76 @@ struct Raw<'t> {
     #[serde(borrow, default, alias = "end_ns", alias = "finish", alias = "finish_ns")]
     #[serde(alias = "return", alias = "return_ns", alias = "complete", alias = "complete_ns")]
     end: Form<'t>,
+    #[serde(borrow, flatten)]
+    extra: Fields<'t>,
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Ok,
+    /// It had no effect.
+    Fail,
+    Info,
+}
+
+impl Raw<'_> {
+    /// Returns the outcome, if a field states it. An error does not say that an update had no effect.
+    fn stated_outcome(&self) -> Result<Option<Outcome>, String> {
+        let has_failed = self.outcome == Form::Bool(false)
+            || self.extra.iter().any(|(name, value)| reports_failure(name, value));
+        match self.outcome.name().unwrap_or_default().to_lowercase().as_str() {
+            "" if has_failed => Ok(Some(Outcome::Info)),
+            "" => Ok(self.claims_success().then_some(Outcome::Ok)),
+            "ok" | "success" | "succeeded" => Ok(Some(Outcome::Ok)),
+            "fail" | "failed" => Ok(Some(Outcome::Fail)),
+            "info" | "unknown" | "pending" | "timeout" => Ok(Some(Outcome::Info)),
+            other => {
+                Err(format!("an operation with the outcome {other:?}: expected ok, fail or info"))
+            }
+        }
+    }
+
+    fn claims_success(&self) -> bool {
+        let is_true = |name: &&str| self.extra.get(*name) == Some(&Form::Bool(true));
+        self.outcome == Form::Bool(true) || ["ok", "success"].iter().any(is_true)
+    }
+
+    /// Returns the end. Recorders write zero or a negative time for an operation without a reply.
+    fn end(&self) -> Option<Moment> {
+        match (&self.start, &self.end) {
+            (start, Form::Int(end @ ..=0)) if !matches!(start, Form::Int(it) if it <= end) => None,
+            (_, end) => moment(end),
+        }
+    }
+
+    /// Moves a result with another name into `observed`. Without an end, `response` may be a time.
+    fn find_result(&mut self) {
+        if self.observed.is_none() && self.end != Form::Nil {
+            self.observed = ["response", "reply"].iter().find_map(|name| self.extra.remove(*name));
+        }
+    }
+}
+
+/// Returns the fields that do not count for an acknowledged operation with this `argument`, which is `None` for a read.
+fn ignored_fields<'t>(raw: Raw<'t>, argument: Option<&Form<'_>>) -> Fields<'t> {
+    let mut fields = raw.extra;
+    fields.retain(|name, value| !reports_success(name, value));
+    if raw.outcome.name().is_none() && raw.outcome != Form::Bool(true) {
+        fields.insert("status".to_owned(), raw.outcome);
+    }
+    let is_unexplained = |result: &Form<'_>| match argument {
+        None => {
+            mentions_failure(result) && result.name().is_some_and(|it| it.len() <= ERROR_BYTES_MAX)
+        }
+        Some(argument) => {
+            result != argument
+                && *result != Form::Bool(true)
+                && !result.name().is_some_and(is_acknowledgement)
+        }
+    };
+    fields.extend(raw.observed.filter(is_unexplained).map(|it| ("output".to_owned(), it)));
+    fields
 }
 
 /// A time as it was written.
@@ -82,6 +159,7 @@ pub(super) struct Spans {
     clients: HashMap<String, u32>,
     keys: Words,
     key_types: KeyTypes,
+    extra_fields: ExtraFields,
 }
 
 /// Returns whether an object, the first of a file, is an operation with its begin.
@@ -92,25 +170,16 @@ pub(super) fn is_span(object: &[u8]) -> bool {
 }
 
 impl Spans {
-    /// Adds an operation. An error has its offset in `text`, and a message.
-    pub(super) fn take(&mut self, text: &[u8]) -> Result<(), (usize, String)> {
+    /// Adds the operation on `line`. An error has its offset in `text`, and a message.
+    pub(super) fn take(&mut self, text: &[u8], line: usize) -> Result<(), (usize, String)> {
         let exact = with_exact_numbers(text);
-        let raw: Raw<'_> = parse_exact(text, exact.as_deref())?;
+        let mut raw: Raw<'_> = parse_exact(text, exact.as_deref())?;
         let wrong = |what: String| (0, what);
-        let outcome = raw.outcome.name().unwrap_or_default().to_lowercase();
-        let is_open = match outcome.as_str() {
-            "" | "ok" | "success" | "succeeded" => false,
-            // It had no effect.
-            "fail" | "failed" => return Ok(()),
-            "info" | "unknown" | "pending" | "timeout" => true,
-            other => {
-                let known = "expected ok, fail or info";
-                return Err(wrong(format!("an operation with the outcome {other:?}: {known}")));
-            }
-        };
-        if raw.swapped == Form::Bool(false) {
+        let outcome = raw.stated_outcome().map_err(wrong)?;
+        if outcome == Some(Outcome::Fail) || raw.swapped == Form::Bool(false) {
             return Ok(());
         }
+        raw.find_result();
         let named = |name: &str| match &raw.input {
             Form::Map(fields) => fields.iter().find(|(key, _)| key.name() == Some(name)),
             _ => None,
@@ -143,15 +212,34 @@ impl Spans {
         };
         let begin = moment(&raw.start)
             .ok_or_else(|| wrong("an operation without a start time".to_owned()))?;
-        let end = moment(&raw.end).filter(|_| !is_open);
+        // `false` is a mismatch, a refusal or a missing key, none of which shows an effect.
+        let is_declined = f != "read" && raw.observed == Some(Form::Bool(false));
+        if is_declined && f == "cas" && outcome != Some(Outcome::Info) {
+            return Ok(());
+        }
+        let end = raw.end().filter(|_| outcome != Some(Outcome::Info) && !is_declined);
         if f == "read" && end.is_none() {
             return Ok(());
         }
-        let key = match given(&raw.key, "key") {
+        let key = given(&raw.key, "key");
+        let lacks_key = key == Form::Nil;
+        let key = match key {
             Form::Nil => ONLY_KEY.to_owned(),
             key => self.key_name(&key).map_err(wrong)?,
         };
         let client = self.client(&raw.process);
+        if end.is_some() {
+            let kind = match (f, &reply) {
+                ("read", Form::Nil) => OperationKind::EmptyRead,
+                ("read", _) => OperationKind::Read,
+                _ => OperationKind::Update,
+            };
+            let fields = ignored_fields(raw, (kind == OperationKind::Update).then_some(&argument));
+            self.extra_fields.add(
+                Acknowledged { line, kind, has_outcome: outcome.is_some(), lacks_key },
+                fields,
+            );
+        }
         self.operations.push(Span { client, begin, end, f, key, argument, reply });
         Ok(())
     }
@@ -183,6 +271,7 @@ impl Spans {
         };
         let first = moments.map(nanos).min().unwrap_or_default();
         let since = |moment| nanos(moment).abs_diff(first);
+        importer.report.ignored_fields = self.extra_fields.finish();
         let mut deeds = KeyOperations::default();
         for Span { client, begin, end, f, key, argument, reply } in self.operations {
             let when = When { client, call: since(begin), answered: end.map(since) };

@@ -21,6 +21,7 @@ use self::block::{Parsed, ParsedLine};
 use crate::event::Event;
 use crate::format::history_importer::cut_short;
 use crate::format::text::blocks::Blocks;
+use crate::histories::input_report::InputReport;
 use crate::histories::pairing::{Line, Pairing, UNTIMED};
 use crate::history::{History, HistoryError};
 
@@ -113,8 +114,9 @@ impl Joined {
         match self.cut {
             None => Ok(History::of(self.pairing)),
             Some(_) if !is_strict && self.pairing.lines() > 0 => {
-                let warning = cut_short(self.lines + 1);
-                Ok(History::of(self.pairing).with_warnings(vec![warning]))
+                let mut report = InputReport::default();
+                report.truncate(cut_short(self.lines + 1));
+                Ok(History::of(self.pairing).with_input(report))
             }
             Some(cut) => Err(cut),
         }

@@ -8,16 +8,38 @@ macro_rules! with_histories {
             cases: "Mismatches, empty reads, watches without events and banks without money do not count.",
             remedy: "Fix the quoted error, or inject fewer faults.",
         }
+        NoReads "no-reads" {
+            kind: UnmetDemand,
+            meaning: "A keyspace has updates, but no operation whose result could show their effect.",
+            remedy: "Record reads too.",
+        }
         NoFinalRead "no-final-read" {
             kind: UnmetDemand,
             meaning: "No complete read or drain followed the last update.",
-            cases: "Polls must reach every committed record, also after a seek, unless `--allow-unpolled` is given.",
+            cases: "Polls must reach the end of a log also after a seek.",
             remedy: "End with final reads or a drain.",
+        }
+        UnpolledRecords "unpolled-records" {
+            kind: UnmetDemand,
+            meaning: "No poll reached the last committed records of a log, so they may be lost.",
+            remedy: "End with polls that reach the end of every log.",
+        }
+        IncompleteHistory "incomplete-history" {
+            kind: Symptom,
+            meaning: "A file of the history is truncated or was not read, so a violation may be missing.",
+            remedy: "Check the complete files, and let the recorder flush them before it exits.",
+        }
+        AmbiguousOrder "ambiguous-order" {
+            kind: Symptom,
+            meaning: "A file may join several logs, and the order of its timestamps has a violation or could not be \
+                checked.",
+            remedy: "Sort the events by time if the file joins several logs. If the line order is right, remove the \
+                times.",
         }
         UnsupportedOperation "unsupported-operation" {
             kind: UnmetDemand,
             meaning: "The checker does not understand an operation.",
-            cases: "Examples are a write without a value, a batch of values, a drain out of order under `fifo`, a bank \
+            cases: "Examples are a write without a value, a reply with other steps than its transaction, a batch of values, a drain out of order under `fifo`, a bank \
                 read with an argument, an argument that could name another lock or counter, an unknown or missing \
                 field in etcd's reports, and `cas` under `lost-writes` or `resurrection`.",
             remedy: "Record supported operations, or change `-p`.",
@@ -85,6 +107,12 @@ macro_rules! with_histories {
             kind: UnmetDemand,
             meaning: "A search timed out.",
             remedy: "Raise `--time-budget`.",
+        }
+        Unproven "unproven" {
+            kind: UnmetDemand,
+            meaning: "A certificate makes no claim about a key.",
+            remedy: "Issue it with `-p` for a property that `check` decides, and with `--initial` or a larger \
+                `--time-budget`.",
         }
         BehindKnownFailure "behind-known-failure" {
             kind: UnmetDemand,

@@ -402,7 +402,7 @@ fn the_default_property_fits_logs_brokers_and_counters() {
 #[test]
 fn the_summary_counts_what_was_excused() {
     let summary = |property: Property, text: &str| {
-        let terms = Terms { allows_unpolled: true, ..Terms::default() };
+        let terms = Terms::default();
         property.checker(&terms).check(&history(text)).summary_with_reasons()
     };
     let queue = "5 dequeue nil > info nil; 6 dequeue nil > info nil; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3";
@@ -428,7 +428,7 @@ fn the_summary_counts_what_was_excused() {
             "0 valid, 1 unknown (too many undelivered values excused by indeterminate dequeues: 2 of 3) [reason: too-many-indeterminate]",
             "all valid; overtaken values excused by indeterminate dequeues: 1",
             "all valid; reads excused by indeterminate adds: 1",
-            "all valid; committed records that no poll reached: 1",
+            "0 valid, 1 unknown (no poll reached 1 committed record) [reason: unpolled-records]",
             "all valid; early handovers excused by indeterminate releases: 1",
             "all valid; unwatched changes excused by indeterminate updates: 1",
         ]

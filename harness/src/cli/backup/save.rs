@@ -11,6 +11,7 @@ use store::client::Endpoint;
 use super::files::{Input, Output, is_standard};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
 use crate::cli::access::{AccessArguments, ServerArguments};
+use crate::cli::output_guard::OutputGuard;
 use crate::cli::print_error;
 
 #[derive(Debug, Args)]
@@ -59,6 +60,9 @@ pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments
     if is_standard(file) && io::stdout().is_terminal() {
         return Err(refused("an archive is binary: redirect standard output, or name a file"));
     }
+    OutputGuard::new(server.access.files())
+        .spare_inputs("FILE", file)
+        .map_err(|it| refused(it.to_string()))?;
     let mut output = Output::create(file, options.force)?;
     let write = || {
         let snapshot = take_snapshot(&server.endpoint()?, &options.without)?;
@@ -85,6 +89,8 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
 }
 
 fn write_lines(ExportArguments { source, access, file, options }: &ExportArguments) -> Result<u64> {
+    let guard = OutputGuard::new(access.files().chain([source]));
+    guard.spare_inputs("FILE", file).map_err(|it| refused(it.to_string()))?;
     let mut output = Output::create(file, options.force)?;
     let mut write = |entry: Entry| {
         Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values, entry.expires_ms)?)

@@ -1,7 +1,7 @@
 //! The arguments of `schism check`, and which of them can be combined.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use checker::Conflicts;
 use checker::model::{FailedCas, ModelName};
@@ -12,7 +12,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::JudgeArguments;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
-use crate::cli::result::ResultOptions;
+use crate::cli::result::{ResultOptions, WaiveOption};
 use crate::cli::snapshot::SnapshotOptions;
 
 /// Arguments of `schism check`
@@ -27,7 +27,7 @@ pub(crate) struct CheckArguments {
     /// etcd's robustness tests; a crash state; or a bundle
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
-    /// Properties to check; inferred if omitted
+    /// Properties to check; inferred if omitted. For a run, some of those in its plan
     #[arg(short, long = "property", value_name = "PROPERTY", value_delimiter = ',',
         value_parser = promises(), hide_possible_values = true)]
     pub(super) promises: Vec<NamedProperty>,
@@ -44,14 +44,11 @@ pub(crate) struct CheckArguments {
     /// Which earlier updates of a register an update must win over, for lost-writes and resurrection
     #[arg(long, value_name = "RULE", conflicts_with = "verify", value_parser = conflicts_parser())]
     conflicts: Option<Conflicts>,
-    /// Accept a log whose last records no poll reached
-    #[arg(long, conflicts_with = "verify")]
-    allow_unpolled: bool,
     /// Treat the results of updates as plain acknowledgements
     #[arg(long)]
     ignore_results: bool,
     /// Execute the checker commands of a run directory that you trust
-    #[arg(long, conflicts_with_all = ["promises", "verify"])]
+    #[arg(long, conflicts_with = "verify")]
     pub(super) run_checkers: bool,
     /// Sum of a bank's balances; if omitted, the total that most reads saw
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
@@ -95,6 +92,8 @@ pub(crate) struct CheckArguments {
     pub(super) judge: JudgeArguments,
     #[command(flatten)]
     pub(super) result: ResultOptions,
+    #[command(flatten)]
+    pub(super) waive: WaiveOption,
     #[command(flatten)]
     pub(super) snapshot: SnapshotOptions,
 }
@@ -150,11 +149,6 @@ not happen, and as `info` if that is unknown, for example after a timeout.
 Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage or a file that cannot be read, 255 the
 harness failed. The worst verdict of all histories decides.";
 
-/// Returns whether `path` is a run directory of schism. Its history is judged by the promises of its plan.
-fn has_plan(path: &Path) -> bool {
-    path.join("plan.yaml").exists() || path.join("latest/plan.yaml").exists()
-}
-
 /// Parses the value of `--initial`: `nil`, JSON, a number or keyword of EDN, or else a text without quotes.
 fn value(text: &str) -> Result<Value, String> {
     if text == "nil" {
@@ -182,15 +176,35 @@ fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 }
 
 impl CheckArguments {
+    /// Returns the properties of `--property`.
+    pub(super) fn properties(&self) -> Vec<Property> {
+        self.promises.iter().map(|it| it.property).collect()
+    }
+
     /// Whether the options ask for more than a saved result can give.
     pub(super) fn needs_history(&self) -> bool {
-        !self.promises.is_empty()
+        self.promises.iter().any(|it| it.property.is_measurement())
             || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
+    }
+
+    /// Returns an option that says what a history means, if one was given. For a run, its plan says that.
+    pub(super) fn interpreting_option(&self) -> Option<&'static str> {
+        let options = [
+            ("--model", self.model.is_some()),
+            ("--initial", self.initial.as_ref().is_some_and(|it| !it.is_nil())),
+            ("--failed-cas-observes", self.failed_cas_observes),
+            ("--conflicts", self.conflicts.is_some()),
+            ("--ignore-results", self.ignore_results),
+            ("--total", self.total.is_some()),
+            ("--accounts", self.accounts.is_some()),
+            ("--tuples", self.tuples == Tuples::Yes),
+        ];
+        options.into_iter().find_map(|(option, is_given)| is_given.then_some(option))
     }
 
     /// Returns `history` as the options ask to check it. The checkers of a plan get operations as recorded.
     pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
-        if !has_plan || !self.promises.is_empty() {
+        if !has_plan {
             history = history.with_standard_operations();
         }
         if self.ignore_results {
@@ -229,8 +243,7 @@ impl CheckArguments {
         }
         // An option without effect is refused, because users would believe that it counts.
         let asks = |promise: Property| self.promises.iter().any(|it| it.property == promise);
-        let is_order_judged = asks(Property::Linearizability)
-            || (self.promises.is_empty() && !self.histories.iter().any(|path| has_plan(path)));
+        let is_order_judged = asks(Property::Linearizability) || self.promises.is_empty();
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
         {
@@ -247,14 +260,8 @@ impl CheckArguments {
             self.bank().is_unknown()
                 || asks(Property::Bank)
                 || asks(Property::ConstantSum)
-                || self.promises.is_empty() && is_order_judged,
+                || self.promises.is_empty(),
             ONLY_BANKS
-        );
-        anyhow::ensure!(
-            !self.allow_unpolled
-                || asks(Property::Log)
-                || self.promises.is_empty() && is_order_judged,
-            "--allow-unpolled only affects logs: it needs -p log"
         );
         if self.certificate.is_some() {
             self.certified()?;
@@ -303,7 +310,6 @@ impl CheckArguments {
             is_initial_unknown: self.initial.is_none(),
             budget: budget.clone(),
             bank: self.bank(),
-            allows_unpolled: self.allow_unpolled,
             conflicts: self.conflicts.unwrap_or_default(),
         }
     }

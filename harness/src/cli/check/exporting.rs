@@ -1,31 +1,50 @@
 //! `--export`: writes a history as EDN for Jepsen and Knossos, with one file for each key.
 
 use std::collections::HashSet;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use checker::{History, write_subhistory};
 
+use crate::cli::output_guard::OutputGuard;
+
 /// Largest length of a file name derived from a key, in bytes.
 const NAME_BYTES: usize = 100;
 
 /// Writes `history` to the file `path` if it has one key, else each key to a file in the directory `path`.
-pub(super) fn export(history: &History, path: &Path) -> Result<()> {
+pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Result<()> {
     let keys = history.ledger().keys();
     let name = path.display();
-    if keys.len() < 2 && !path.is_dir() {
-        return write(history, keys.first().copied().unwrap_or_default(), path);
-    }
+    let is_directory = keys.len() > 1 || path.is_dir();
     ensure!(
-        !path.is_file(),
+        !is_directory || !path.is_file(),
         "{name} is a file, and the history has {} keys: name a directory, which gets a file for each",
         keys.len()
     );
-    std::fs::create_dir_all(path).with_context(|| format!("failed to create {name}"))?;
     let mut taken = HashSet::new();
-    keys.into_iter().try_for_each(|key| write(history, key, &file_of(key, path, &mut taken)))
+    let files: Vec<_> = if is_directory {
+        keys.into_iter().map(|key| (key, file_of(key, path, &mut taken))).collect()
+    } else {
+        vec![(keys.first().copied().unwrap_or_default(), path.to_owned())]
+    };
+    // An earlier export cannot be told from a history of the user's, so only an equal one is replaced.
+    for (key, file) in &files {
+        guard.allow_only("--export", file, "an export of this history", || {
+            is_export(history, key, file)
+        })?;
+    }
+    if is_directory {
+        fs::create_dir_all(path).with_context(|| format!("failed to create {name}"))?;
+    }
+    files.iter().try_for_each(|(key, file)| write(history, key, file))
+}
+
+fn is_export(history: &History, key: &str, path: &Path) -> bool {
+    let mut text = Vec::new();
+    write_subhistory(history, Some(key).filter(|key| !key.is_empty()), &mut text).is_ok()
+        && fs::read(path).is_ok_and(|it| it == text)
 }
 
 /// Returns a file name for `key` that is not in `taken`, and adds it. Names that differ only in case are equal, because

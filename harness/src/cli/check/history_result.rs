@@ -2,12 +2,16 @@
 
 use std::path::Path;
 
-use checker::{FaultWindow, Finding, Verdict};
-use results::Symptom;
+use checker::{FaultWindow, Finding, Gap, Ruling, Verdict, Waiver, WaiverSyntax};
 use results::known::KnownOutcome;
+use results::printable::one_line;
+use results::{Symptom, gaps};
 use serde::Serialize;
 
+use super::MESSAGE_CHARS;
+use super::selection::Selected;
 use crate::cli::result::Reporter;
+use crate::cli::style;
 
 /// The result for one history, as `--json` prints it.
 #[derive(Serialize)]
@@ -21,8 +25,11 @@ pub(super) struct HistoryResult<'a> {
     /// The distinct failures, if the history was read.
     #[serde(skip)]
     pub(super) symptoms: Option<Vec<Symptom>>,
-    /// The limits that a run has recorded.
-    #[serde(skip)]
+    /// For each reason of an unknown verdict, its remedy and its waiver.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) remedies: Vec<String>,
+    /// What neither the options nor the plan ask for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) not_checked: Vec<String>,
     /// How the findings match the known failures of a run.
     #[serde(skip)]
@@ -36,18 +43,54 @@ pub(super) struct HistoryResult<'a> {
 }
 
 impl HistoryResult<'_> {
-    pub(super) fn of(history: &Path, verdict: Verdict, warnings: Vec<String>) -> HistoryResult<'_> {
+    /// Applies `waivers` to the findings, and derives the verdict from the rest.
+    pub(super) fn of<'a>(
+        history: &'a Path,
+        selected: Selected,
+        waivers: &[Waiver],
+    ) -> HistoryResult<'a> {
+        let Selected { mut findings, not_checked } = selected;
+        findings.iter_mut().for_each(|finding| finding.waive(waivers));
+        let ruling = Ruling::of_findings(&findings);
+        let needs_remedies = !ruling.is_violated && !findings.is_empty();
+        let undecided = if needs_remedies { &ruling.undecided[..] } else { &[] };
         HistoryResult {
             history,
-            verdict,
-            findings: Vec::new(),
+            verdict: ruling.verdict(),
+            findings,
             faults: Vec::new(),
             symptoms: None,
+            remedies: gaps::remedies(undecided, WaiverSyntax::Option),
             known: None,
-            not_checked: Vec::new(),
-            warnings,
+            not_checked,
+            warnings: Vec::new(),
             error: None,
         }
+    }
+
+    /// Renders the path, the verdict, the findings and the gaps for a terminal.
+    pub(super) fn text(&self) -> String {
+        let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
+        let findings = results::findings_text(&self.findings, &self.faults, style());
+        let scope = Ruling::of(false, self.not_checked.iter().map(Gap::scope), &[]);
+        let scope = gaps::text(&scope, WaiverSyntax::Option, style());
+        format!("{path}\n{findings}{}{scope}", if scope.is_empty() { "" } else { "\n" })
+    }
+
+    /// Renders the result of `--verify`, whose first finding is named after the certificate's property.
+    pub(super) fn verification_text(&self) -> String {
+        let (path, verdict, property) =
+            (self.history.display(), self.verdict, &self.findings[0].checker);
+        let text = format!(
+            "The certificate is verified: {path} is {verdict} ({property}).\n{}",
+            self.gaps_text()
+        );
+        text.trim_end().to_owned()
+    }
+
+    /// Renders what is undecided or waived, for output that has no place for it.
+    pub(super) fn gaps_text(&self) -> String {
+        gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
     }
 
     pub(super) fn add_to(&self, reporter: &mut Reporter) {

@@ -30,6 +30,30 @@ pub(super) struct Reading {
     pub(super) took: Duration,
 }
 
+impl Reading {
+    /// Returns the line for `--stats`:
+    /// `2000000 operations (167 MB) read in 0.240 s, checked in 0.130 s; at most 178 MB of memory`.
+    pub(super) fn stats(&self, checked: Duration) -> String {
+        let operations = self.history.ledger().entries().len();
+        let megabytes = self.bytes / 1_000_000;
+        let (read, checked) = (self.took.as_secs_f64(), checked.as_secs_f64());
+        let peak = peak_memory().map(|peak| format!("; at most {peak} MB of memory"));
+        let peak = peak.unwrap_or_default();
+        format!(
+            "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {checked:.3} s{peak}"
+        )
+    }
+}
+
+/// Returns the peak resident memory of this process in megabytes, if the kernel reports it.
+fn peak_memory() -> Option<u64> {
+    let kilobytes = procfs::process::Process::myself().ok()?.status().ok()?.vmhwm?;
+    Some(kilobytes * 1024 / 1_000_000)
+}
+
+/// [`read`] or [`sorted`].
+pub(super) type Reader = fn(&[PathBuf], Option<Format>, Independent) -> Result<Reading>;
+
 /// Reads one history from the concatenated `files`. If `format` is `None`, it is detected.
 pub(super) fn read(
     files: &[PathBuf],
@@ -54,14 +78,12 @@ pub(super) fn sorted(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<Reading> {
-    const WHY: &str = "the history has a violation in line order, but its timestamps contradict that order, \
-        as when the logs of several clients are concatenated";
-    ensure!(can_repeat(files), "{WHY}: pass it as a file to check it in timestamp order as well");
-    read_in(Order::Times, files, format, independent).context(WHY)
+    ensure!(can_repeat(files), "pass it as a file to check it in timestamp order as well");
+    read_in(Order::Times, files, format, independent)
 }
 
 /// Whether the files can be read more than once, unlike standard input.
-fn can_repeat(files: &[PathBuf]) -> bool {
+pub(super) fn can_repeat(files: &[PathBuf]) -> bool {
     files.iter().all(|file| file.is_file())
 }
 

@@ -55,6 +55,11 @@ impl Source {
             || path.join("latest").is_symlink()
     }
 
+    /// Whether `file` is named like the operations or watches of an etcd client, perhaps compressed.
+    pub(super) fn has_events(file: &Path) -> bool {
+        [file, &file.with_extension("")].iter().any(|it| is_operations(it) || is_watches(it))
+    }
+
     fn file(path: PathBuf) -> Source {
         Source { files: vec![path], run: None, unread: Vec::new() }
     }
@@ -93,6 +98,14 @@ impl Source {
         // etcd writes this file only for a client that has watched.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watches(file) && is_empty(file)));
+        // Other clients have read what this one wrote.
+        if let Some(file) = unread.iter().find(|it| is_operations(&it.with_extension(""))) {
+            ensure!(
+                files.contains(&file.with_extension("")),
+                "{} has the operations of a client, and is not read: unpack it first",
+                file.display()
+            );
+        }
         // The first object decides the format.
         files.sort_by_key(|file| is_watches(file));
         let has_operations = files.iter().any(|file| is_operations(file));

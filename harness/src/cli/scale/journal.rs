@@ -23,6 +23,13 @@ pub(super) struct Journal {
     shown: String,
 }
 
+/// Whether the file at `path` begins like a log of decisions.
+pub(super) fn is_log(path: &Path) -> bool {
+    let mut first = [0];
+    File::open(path).and_then(|mut file| std::io::Read::read_exact(&mut file, &mut first)).is_ok()
+        && first == *b"{"
+}
+
 impl Journal {
     /// Opens the log file, and creates it with its directory if it does not exist.
     pub(super) fn open(path: &Path) -> Result<Journal> {

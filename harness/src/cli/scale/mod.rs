@@ -15,6 +15,7 @@ use clap::Args;
 use self::controller::Controller;
 use self::policy_file::PolicyFile;
 use super::access::AccessArguments;
+use super::output_guard::OutputGuard;
 use super::run::until_signal;
 use super::{Failure, say};
 use crate::run::progress::signals::Interrupted;
@@ -68,6 +69,10 @@ pub(crate) struct ScaleArguments {
 pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let policy = PolicyFile::read(&arguments.policy)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
+    let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
+    guard
+        .allow_only("--log", &log, "a log of decisions", || journal::is_log(&log))
+        .map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
     let mut controller = Controller::new(policy, options, &log, arguments.dry_run)?;
     let ended = until_signal(async { controller.run().await.map(|never| match never {}) });

@@ -4,13 +4,13 @@
 //! DIR/<path of a history>.snap      DIR/<suite>/seed-<seed>.snap
 //! ```
 //!
-//! A snapshot is left over if the command names a whole set of histories or seeds, and it belongs to none of them.
+//! A snapshot is left over if the command names a whole set of histories or seeds, and it belongs to none of them. It is
+//! reported and never deleted, because it may belong to the histories or seeds of another command.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use checker::Verdict;
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
@@ -50,14 +50,18 @@ impl SnapshotDirectory<'_> {
         reporter: &mut Reporter,
         check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
-        let mut pairs = Vec::new();
+        let (mut pairs, mut homes) = (Vec::new(), BTreeSet::new());
         for named in histories {
             let top = if is_history(named) { named.parent().unwrap_or(named) } else { named };
-            let files = files_below(named, &is_history)?.into_iter();
-            for file in files.filter(|it| it == named || !has_extension(it, &[EXTENSION, "md"])) {
-                let name = file.strip_prefix(top).unwrap_or(&file).with_added_extension(EXTENSION);
-                pairs.push((self.path.join(name), file));
-            }
+            let mut files = files_below(named, &is_history)?;
+            files.retain(|it| it == named || !has_extension(it, &[EXTENSION, "md"]));
+            let name = |file: &PathBuf| {
+                file.strip_prefix(top).unwrap_or(file).with_added_extension(EXTENSION)
+            };
+            let names: Vec<_> = files.iter().map(name).collect();
+            let home = self.home_of(top, &names);
+            pairs.extend(names.iter().map(|it| home.join(it)).zip(files));
+            homes.insert(home);
         }
         if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
             let [file, snapshot] = [file, snapshot].map(|it| it.display());
@@ -82,9 +86,12 @@ impl SnapshotDirectory<'_> {
         }
         if !histories.iter().any(|it| is_history(it)) {
             let used: BTreeSet<_> = pairs.into_iter().map(|it| it.0).collect();
-            for (file, message) in
-                self.leftovers(self.path, |it| seed_of(it).is_none() && !used.contains(it))?
-            {
+            let is_unused = |it: &Path| seed_of(it).is_none() && !used.contains(it);
+            let outermost =
+                homes.iter().filter(|home| !home.ancestors().skip(1).any(|it| homes.contains(it)));
+            let leftovers: Vec<_> =
+                outermost.map(|home| self.leftovers(home, is_unused)).flatten_ok().try_collect()?;
+            for (file, message) in leftovers {
                 let case = reporter.case(
                     "histories",
                     &format!("snapshot {}", file.display()),
@@ -95,6 +102,18 @@ impl SnapshotDirectory<'_> {
             }
         }
         Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
+    }
+
+    /// Returns the directory with the `snapshots` of the histories in `top`. If all snapshots mirror a directory above
+    /// `top`, that is a part of them, as `snapshots/etcd` is for `histories/etcd`.
+    fn home_of(self, top: &Path, snapshots: &[PathBuf]) -> PathBuf {
+        let whole = Path::new(".").join(top).canonicalize().unwrap_or_default();
+        let names: Vec<_> = whole.iter().skip(1).collect();
+        // A subdirectory of `top` with the same name would own these snapshots.
+        let starts = (0..names.len()).filter(|start| !top.join(names[*start]).exists());
+        let mut homes = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
+        let home = homes.find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
+        home.unwrap_or_else(|| self.path.to_owned())
     }
 
     fn file_of(self, suite: &str, seed: u64) -> PathBuf {
@@ -142,7 +161,7 @@ impl SnapshotDirectory<'_> {
         Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())
     }
 
-    /// Returns the snapshots below `directory` for which `is_unused`, each with a message. An update removes them instead.
+    /// Returns the snapshots below `directory` for which `is_unused`, each with a message. An update only prints that.
     fn leftovers(
         self,
         directory: &Path,
@@ -160,18 +179,12 @@ impl SnapshotDirectory<'_> {
             if !is_unused(&file) || !has_extension(&file, &[EXTENSION]) || !is_snapshot() {
                 continue;
             }
-            let name = file.display();
-            if self.options.update_snapshot {
-                fs::remove_file(&file)
-                    .with_context(|| format!("failed to remove {name}"))
-                    .map_err(Failure::usage)?;
-                print_error(&format!("The snapshot {name} was left over, and was removed."));
-            } else {
-                let message =
-                    format!("The snapshot {name} is left over; remove it with --update-snapshot.");
-                print_error(&message);
-                leftovers.push((file, message));
-            }
+            let message = format!(
+                "The snapshot {} is left over. Delete it if its history or seed is gone.",
+                file.display()
+            );
+            print_error(&message);
+            leftovers.extend((!self.options.update_snapshot).then_some((file, message)));
         }
         Ok(leftovers)
     }

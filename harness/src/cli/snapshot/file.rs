@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use results::Snapshot;
 
+use crate::cli::output_guard::OutputGuard;
+
 pub(super) struct SnapshotFile {
     pub(super) name: String,
     /// Absolute, because a replay may change the working directory.
@@ -23,10 +25,14 @@ impl SnapshotFile {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             text => Some(text.with_context(|| format!("failed to read the snapshot {name}"))?),
         };
-        ensure!(
-            text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it)),
-            "{name} is not a snapshot of version 2; name another file"
-        );
+        let is_snapshot =
+            || text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it));
+        OutputGuard::default().allow_only(
+            "--snapshot",
+            path,
+            "a snapshot of version 2",
+            is_snapshot,
+        )?;
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
         Ok(SnapshotFile { name, path, text })
     }

@@ -8,7 +8,7 @@ mod file;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use checker::{Finding, Verdict};
+use checker::{Finding, Ruling, Verdict};
 use clap::{Args, ValueEnum};
 use results::Snapshot;
 use results::batch::{Run, Status};
@@ -27,7 +27,7 @@ pub(crate) struct SnapshotOptions {
     /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
     #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
     file: Option<PathBuf>,
-    /// Accept the findings, and write them there; in a directory, also remove snapshots that are left over
+    /// Accept the findings, and write them there
     #[arg(long, requires = "snapshot", help_heading = HEADING)]
     update_snapshot: bool,
     /// full: with counterexamples (default for histories); outline: stable for live runs
@@ -89,6 +89,8 @@ struct Comparison {
     /// The difference.
     details: String,
     not_checked: Vec<String>,
+    /// The lines on waivers, if no other output has them.
+    waived: Vec<String>,
     is_match: bool,
 }
 
@@ -97,13 +99,14 @@ impl Comparison {
     fn text(&self) -> String {
         let gaps = self.not_checked.join("; ");
         let gaps = if gaps.is_empty() { gaps } else { format!(" Not checked: {gaps}.") };
-        format!("{}{}{gaps}", self.details, self.message)
+        let result = format!("{}{}{gaps}", self.details, self.message);
+        itertools::join([&result].into_iter().chain(&self.waived), "\n")
     }
 
-    /// Lets `run` pass if this comparison does.
+    /// Lets `run` pass if this comparison does. An unknown one has passed without showing that anything holds.
     fn apply_to(&self, run: &mut Run) {
         if self.verdict == Verdict::Valid && !run.status.is_success() {
-            run.status = Status::Known;
+            run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
             run.fingerprint = None;
             run.message.clone_from(&self.message);
         }
@@ -192,6 +195,11 @@ impl SnapshotOptions {
         Ok(Comparison {
             verdict,
             message: format!("The snapshot {} {outcome}.", file.name),
+            waived: if diff.is_none() && origin == Origin::Recorded {
+                results::gaps::waived(&Ruling::of_findings(&collected.findings).waived)
+            } else {
+                Vec::new()
+            },
             is_match: diff.is_none(),
             details: diff.unwrap_or_default(),
             not_checked: if verdict == Verdict::Valid {

@@ -126,7 +126,9 @@ fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
         Conclusion::Incomplete
     } else if any(Conclusion::Unknown) {
         Conclusion::Unknown
-    } else if any(Conclusion::Passed) && attempts.iter().all(|it| it.status != Status::Valid) {
+    } else if any(Conclusion::Passed) && attempts.iter().all(|it| it.status != Status::Valid)
+        || attempts.iter().any(Attempt::is_accepted_unknown)
+    {
         Conclusion::Passed
     } else {
         Conclusion::Valid
@@ -134,6 +136,11 @@ fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
 }
 
 impl Attempt<'_> {
+    /// Whether it has passed only because its snapshot is unknown too.
+    fn is_accepted_unknown(&self) -> bool {
+        self.status == Status::Passed && self.run.is_some_and(|it| !it.reasons.is_empty())
+    }
+
     fn conclusion(&self) -> Conclusion {
         let was_asked_to_stop =
             |call: &Call| matches!(call.ending, Ending::TimeLimit | Ending::FailFast);

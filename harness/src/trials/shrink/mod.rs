@@ -42,6 +42,7 @@ use checker::{Anomaly, Finding, History, Signature};
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
 
+pub(crate) use self::rates::is_result;
 use crate::plan::Plan;
 use crate::plan::schedule::PlannedFault;
 use crate::trials;

@@ -85,7 +85,7 @@ impl Search<'_> {
         let (out, kind) =
             (&self.how.out, results::printable::one_line(&self.kind.to_string(), 200));
         let text = format!(
-            "# {} of this plan showed: {kind}.\n{}",
+            "# {} {RESULT_MARK} {kind}.\n{}",
             self.rate_of(plan),
             crate::plan::references::to_yaml(plan)?
         );
@@ -103,6 +103,15 @@ impl Search<'_> {
             .and_then(|()| std::fs::write(out, text));
         written.with_context(|| format!("failed to write {}", out.display()))
     }
+}
+
+/// The words in the first line of every result.
+const RESULT_MARK: &str = "of this plan showed:";
+
+/// Whether the file at `path` is the result of an earlier search.
+pub(crate) fn is_result(path: &std::path::Path) -> bool {
+    let text = decoding::read_text(path).unwrap_or_default();
+    text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }
 
 /// Whether two plans run alike. The entries from which their faults were drawn do not matter.

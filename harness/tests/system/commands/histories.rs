@@ -62,10 +62,11 @@ fn a_file_that_cannot_be_read_costs_only_its_own_verdict() {
 }
 
 #[test]
-fn a_history_cut_short_is_judged_up_to_there_with_a_warning() {
+fn a_truncated_history_is_unknown_unless_that_is_waived() {
     let cut = format!("{OF_JEPSEN}{}", &OF_JEPSEN[..30]);
     let workspace = files(&[("cut.edn", &cut), ("only.edn", &OF_JEPSEN[..30])]);
-    let printed = workspace.schism("check --json cut.edn", 0);
+    workspace.schism("check cut.edn --waive incomplete-history=killed", 0);
+    let printed = workspace.schism("check --json cut.edn", 2);
     let warning = "line 5 is truncated and was ignored";
     assert_eq!(printed.err, format!("warning: cut.edn: {warning}\n"));
     let all: serde_json::Value = serde_json::from_str(&printed.out).expect("one document");
@@ -122,13 +123,17 @@ fn the_clients_of_an_etcd_report_are_judged_together() {
         ("fine/client-1/watch.json.gz", ""),
         ("fine/client-1/operations.json", &wrote),
         ("fine/client-2/operations.json", &read),
+        ("packed/client-1/operations.json.gz", ""),
+        ("packed/client-2/operations.json", &read),
         ("lost/client-1/operations.json", &wrote),
         ("lost/client-2/operations.json", &operation(2, get, none, 200)),
     ]);
-    for incomplete in ["fine", "missed/client-2/operations.json"] {
-        let result = workspace.schism(&format!("check {incomplete}"), 0);
+    for (incomplete, code) in [("fine", 2), ("missed/client-2/operations.json", 0)] {
+        let result = workspace.schism(&format!("check {incomplete}"), code);
         assert_has(&result.err, "watch.json");
     }
+    workspace.schism("check fine --waive incomplete-history=unused", 0);
+    assert_has(&workspace.schism("check packed", 254).err, "unpack it first");
     workspace.schism("check missed", 1);
     workspace.schism("check lost", 1);
     workspace.schism("check miscounted -p linearizability", 1);
@@ -145,8 +150,8 @@ fn records_that_no_poll_reached_are_accepted_only_on_request() {
                0 :invoke :send 2\n0 :ok :send 1\n";
     let workspace = files(&[("log.txt", log)]);
     workspace.schism("check log.txt", 2);
-    workspace.schism("check log.txt --allow-unpolled", 0);
-    workspace.schism("check log.txt --allow-unpolled -p fifo", 254);
+    workspace.schism("check log.txt --waive unpolled-records=unconsumed", 0);
+    assert_has(&workspace.schism("check log.txt --allow-unpolled", 254).err, "CHANGELOG.md");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod backup;
 mod builds;
+mod check_gaps;
 mod check_options;
 mod cli;
 mod compare;
@@ -11,6 +12,7 @@ mod known_failures;
 mod limits;
 mod nodes;
 mod operations;
+mod outputs;
 mod printable;
 mod profile;
 mod redis;

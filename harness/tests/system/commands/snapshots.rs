@@ -93,15 +93,35 @@ fn a_file_that_only_quotes_a_snapshot_is_not_overwritten() {
 #[test]
 fn a_matching_snapshot_lists_what_it_has_not_checked() {
     let here = Workspace::empty();
-    for (history, code, text) in [
-        (STALE.to_owned(), 2, "further violations of linearizability"),
-        (STALE.replace(":ok", ":info"), 2, "which is unknown in the snapshot"),
-        (STALE.replace("nil", "7"), 0, "matches"),
+    for (history, headline, text) in [
+        (STALE.to_owned(), "Valid", "further violations of linearizability"),
+        (STALE.replace(":ok", ":info"), "Passed", "which is unknown in the snapshot"),
+        (STALE.replace("nil", "7"), "Valid", "matches"),
     ] {
         here.write("h.edn", &history);
         here.schism(&format!("{CHECK} --update-snapshot"), 0);
-        assert_has(&here.schism(&format!("{CHECK} --fail-on-not-checked"), code).both(), text);
+        let printed = here.schism(&format!("{CHECK} --output json"), 0);
+        assert_has(&printed.err, text);
+        assert_has(&printed.out, &format!(r#""verdict": "{}""#, headline.to_lowercase()));
     }
+}
+
+#[test]
+fn an_update_changes_only_the_snapshots_of_the_named_histories() {
+    let here = Workspace::empty();
+    here.write("all/etcd/1.edn", STALE);
+    here.write("all/redis/1.edn", &STALE.replace("nil", "7"));
+    here.write("all/redis/2.edn", &STALE.replace(":ok", ":info"));
+    here.write("unrelated/3.edn", STALE);
+    here.schism("check all --snapshot snapshots/ --update-snapshot --results out", 0);
+    assert_eq!(here.record("out")["verdict"], "passed");
+    for part in ["all/etcd", "all/redis/1.edn"] {
+        here.schism(&format!("check {part} --snapshot snapshots/"), 0);
+        here.schism(&format!("check {part} --snapshot snapshots/ --update-snapshot"), 0);
+    }
+    assert_eq!(here.list("snapshots"), ["etcd", "redis"]);
+    here.schism("check unrelated --snapshot snapshots/ --update-snapshot", 0);
+    assert_eq!(here.list("snapshots/redis"), ["1.edn.snap", "2.edn.snap"]);
 }
 
 #[test]
@@ -135,8 +155,9 @@ fn a_directory_of_histories_is_compared_with_a_directory_of_snapshots() {
     here.schism(&format!("{CHECK_ALL} --update-snapshot"), 254);
     assert!(here.path("snapshots/a.edn.snap").exists());
     std::fs::remove_file(here.path("all/broken.edn")).unwrap();
-    here.schism(&format!("{CHECK_ALL} --update-snapshot"), 0);
-    assert_eq!(here.list("snapshots"), ["b.edn.snap", "more", "of-insta.snap"]);
+    assert_has(&here.schism(&format!("{CHECK_ALL} --update-snapshot"), 0).err, "is left over");
+    std::fs::remove_file(here.path("snapshots/a.edn.snap")).unwrap();
+    here.schism(CHECK_ALL, 0);
 
     here.write("snapshots/suite/seed-1.snap", &here.read("snapshots/b.edn.snap"));
     for name in ["elsewhere/history.edn", "elsewhere/c.edn"] {
@@ -162,6 +183,8 @@ fn each_seed_of_a_batch_has_its_snapshot() {
     assert_has(&run("--seeds 2", 0), "2 runs: 2 known");
     assert_has(&run("--seeds 1 --results fewer", 1), "all/bad/seed-2.snap is left over");
     here.schism("merge fewer", 1);
+    run("--seeds 1 --update-snapshot", 0);
+    assert_eq!(here.list("all/bad"), ["seed-1.snap", "seed-2.snap"]);
     here.suite("bad", "200ms", "true");
     assert_has(&run("--seed 1", 1), "+verdict: valid");
 }

@@ -32,8 +32,6 @@ use crate::verdict::reason::Reason;
 /// Checks the logs of a keyspace.
 pub(crate) struct Log {
     pub(crate) keyspace: Keyspace,
-    /// Whether records that no poll reached are only counted.
-    pub(crate) allows_unpolled: bool,
 }
 
 impl Checker for Log {
@@ -64,7 +62,7 @@ impl Checker for Log {
             if let Some(cycle) = cycle.as_ref().filter(|cycle| cycle[0].log == index) {
                 transactions::report_cycle(&mut report, cycle);
             }
-            let decided = self.check_log(&mut report, log, &proven);
+            let decided = Log::check_log(&mut report, log, &proven);
             report.finish_key(&log.name, log.sends.len() + log.polls.len(), decided);
         }
         let finding = report.finding(self.name(), &self.keyspace, "valid");
@@ -77,12 +75,7 @@ impl Checker for Log {
 }
 
 impl Log {
-    fn check_log(
-        &self,
-        report: &mut Report<'_>,
-        log: &Partition<'_>,
-        proven: &HashSet<u32>,
-    ) -> Decided {
+    fn check_log(report: &mut Report<'_>, log: &Partition<'_>, proven: &HashSet<u32>) -> Decided {
         let contents = Contents::new(report, log, proven);
         for poll in &log.polls {
             polled_records_are_committed(report, &contents, poll);
@@ -95,23 +88,20 @@ impl Log {
         count_reprocessed_records(report, &log.polls, proven);
         end::check(report, &contents, log)?;
         contents.writers.require_unique(report.ledger)?;
-        self.require_polls(report, &contents)
+        Log::require_polls(report, &contents)
     }
 
     /// Fails if committed records were never polled, so that they may be lost.
-    fn require_polls(&self, report: &mut Report<'_>, contents: &Contents<'_>) -> Decided {
+    fn require_polls(report: &mut Report<'_>, contents: &Contents<'_>) -> Decided {
         let sends = &contents.committed_sends;
-        let unpolled = sends.iter().filter(|send| contents.is_unconsumed(send.value)).count();
-        if unpolled > 0 && !self.allows_unpolled {
-            let advice = if report.is_run() { "" } else { "; --allow-unpolled accepts that" };
-            return Err(Reason::NoFinalRead.because(format!(
-                "no poll reached {}{advice}",
-                count(unpolled, "committed record")
-            )));
-        }
-        report.count("committed records that no poll reached", unpolled);
+        // This comes first, so that a waiver of the other gap cannot hide it.
         let excused = contents.maybe_consumed.difference(&contents.consumed).count();
-        report.excuse("unconsumed records excused by indeterminate polls", excused, sends.len())
+        report.excuse("unconsumed records excused by indeterminate polls", excused, sends.len())?;
+        match sends.iter().filter(|send| contents.is_unconsumed(send.value)).count() {
+            0 => Ok(()),
+            unpolled => Reason::UnpolledRecords
+                .unknown(format!("no poll reached {}", count(unpolled, "committed record"))),
+        }
     }
 }
 

@@ -1,0 +1,209 @@
+//! Tests that a verdict rests neither on what a history lacks, nor on what its parser ignores.
+
+use checker::Verdict::{Invalid, Unknown, Valid};
+use checker::model::FailedCas;
+use checker::selection::inactivity;
+use checker::{
+    Finding, History, Operation, Options, Property, Reason, Ruling, Terms, Verdict, canonical,
+    check_all, for_history,
+};
+use rand::RngExt;
+
+use crate::support::rng;
+
+fn read(text: &str) -> History {
+    History::read(text.as_bytes(), &Options::default()).unwrap()
+}
+
+/// Parses acknowledged operations that follow each other: `write 1; read nil > 1`.
+fn serial(operations: &str) -> History {
+    let events = operations.split(';').map(|operation| {
+        let (request, reply) = operation.split_once('>').unwrap_or((operation, ""));
+        let (f, argument) = request.trim().split_once(' ').unwrap();
+        let reply = if reply.is_empty() { argument } else { reply };
+        [("invoke", argument), ("ok", reply)]
+            .map(|(kind, value)| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n"))
+            .concat()
+    });
+    read(&events.collect::<String>())
+}
+
+fn terms() -> Terms {
+    Terms { is_initial_unknown: true, ..Terms::default() }
+}
+
+fn findings(history: &History) -> Vec<Finding> {
+    check_all(history, &for_history(history, &terms()))
+}
+
+fn verdict(history: &History) -> Verdict {
+    Ruling::of_findings(&findings(history)).verdict()
+}
+
+#[test]
+fn updates_that_nothing_reads_are_unknown() {
+    for (operations, is_blind) in [
+        ("write 1; write 2", true),
+        ("init nil; write 1; delete nil", true),
+        ("write 1; cas [3 4] > false", true),
+        ("add 1; add 2", true),
+        ("enqueue 1", true),
+        ("txn [[:append 1 1]]; txn [[:append 1 2]]", true),
+        ("write 1; read nil > 1", false),
+        ("write 1; cas [1 2]", false),
+        ("add 1 > 1; add 2 > 3", false),
+        ("acquire nil; release nil", false),
+        ("generate nil > 1; generate nil > 2", false),
+        ("txn [[:append 1 1]]; txn [[:r 1 nil]] > [[:r 1 [1]]]", false),
+    ] {
+        let ruling = Ruling::of_findings(&findings(&serial(operations)));
+        let has_gap = ruling.undecided.iter().any(|it| it.reason == Reason::NoReads);
+        let expected = if is_blind { Unknown } else { Valid };
+        assert_eq!((has_gap, ruling.verdict()), (is_blind, expected), "{operations}");
+    }
+}
+
+#[test]
+fn replica_reads_count_only_for_properties_that_use_them() {
+    let history = serial("write 1; read-replica nil > 1");
+    let gaps = |property| inactivity(&history, &[property], FailedCas::DidNotHappen).len();
+    assert_eq!([Property::Linearizability, Property::LostWrites].map(gaps), [1, 0]);
+}
+
+#[test]
+fn mismatches_count_only_if_they_are_checked() {
+    let history = serial("write 1; cas [3 4] > false");
+    let gaps = |failed_cas| inactivity(&history, &[Property::Linearizability], failed_cas).len();
+    assert_eq!([FailedCas::DidNotHappen, FailedCas::ObservedDifference].map(gaps), [1, 0]);
+}
+
+#[test]
+fn a_reply_must_repeat_the_steps_of_its_transaction() {
+    for (transaction, expected) in [
+        ("[[:w 1 2]] > [[:w 1 2]]", Invalid),
+        ("[[:w 1 nil]] > [[:w 1 2]]", Invalid),
+        ("[[:w nil 2]] > [[:w 2 2]]", Valid),
+        ("[[:w 2 2]] > [[:r 1 1] [:w 2 2]]", Valid),
+        ("[[:w 1 2]] > [[:w 3 2]]", Unknown),
+        ("[[:w 1 2]] > [[:w 1 1]]", Unknown),
+        ("[[:w 1 2]] > [[:r 1 1]]", Unknown),
+        ("[[:r 2 nil]] > [[:w 2 5]]", Unknown),
+        ("[[:r 2 nil] [:r 3 nil]] > [[:r 2 nil] [:r 2 nil]]", Unknown),
+    ] {
+        let history =
+            serial(&format!("txn [[:w 1 1]]; txn {transaction}; txn [[:r 1 nil]] > [[:r 1 1]]"));
+        assert_eq!(verdict(&history), expected, "{transaction}");
+    }
+    for (reply, expected) in [("[:send 1 [0 7]]", Valid), ("[:send 2 [0 7]]", Unknown)] {
+        let poll = format!("poll [[:poll]] > [[:poll {{{} [[0 7]]}}]]", &reply[7..8]);
+        assert_eq!(verdict(&serial(&format!("send [[:send 1 7]] > [{reply}]; {poll}"))), expected);
+    }
+}
+
+#[test]
+fn a_counterexample_rules_out_every_initial_value() {
+    for (operations, name, lines) in [
+        ("cas [0 1]; cas [0 2]", "lost update", vec![1, 3]),
+        ("write 1; read nil > 1; read nil > 7", "read of a value never written", vec![1, 5]),
+        ("read nil > nil; read nil > 7", "read of a value never written", vec![1, 3]),
+        ("read nil > 5; read nil > 7", "read of a value never written", vec![1, 3]),
+    ] {
+        let finding = Property::Linearizability.checker(&terms()).check(&serial(operations));
+        let anomaly = &finding.anomalies[0];
+        let shown: Vec<_> = anomaly.witness.iter().map(Operation::line).collect();
+        assert_eq!((&*anomaly.name, shown), (name, lines), "{operations}: {}", anomaly.because);
+        assert_eq!(anomaly.because.matches("Let ").count(), 1, "{}", anomaly.because);
+    }
+}
+
+#[test]
+fn every_counterexample_of_a_register_is_a_violation_by_itself() {
+    let checker = Property::Linearizability.checker(&terms());
+    let mut counterexamples = 0;
+    for seed in 0..2_000 {
+        let mut rng = rng(seed);
+        let operation = |_| {
+            let [a, b] = [(); 2].map(|()| ["nil", "1", "2", "3"][rng.random_range(0..4)]);
+            match rng.random_range(0..4) {
+                0 if a != "nil" => format!("write {a}"),
+                1 if a != b && b != "nil" => format!("cas [{a} {b}]"),
+                _ => format!("read nil > {a}"),
+            }
+        };
+        let operations = (0..2 + seed % 4).map(operation).collect::<Vec<_>>().join(";");
+        for anomaly in checker.check(&serial(&operations)).anomalies {
+            let alone = checker.check(&canonical::replay(&anomaly.witness));
+            assert_eq!(alone.verdict(), Invalid, "{operations}: {}", anomaly.because);
+            counterexamples += 1;
+        }
+    }
+    assert!(counterexamples > 500, "{counterexamples}");
+}
+
+/// Returns two writes and a read in one line each, with these further fields in the last two.
+fn spans(write: &str, result: &str) -> History {
+    read(&format!(
+        r#"{{"op":"write","key":"x","value":1,"start":10,"end":20}}
+        {{"op":"write","key":"x","value":2,"start":30,{write}}}
+        {{"op":"read","key":"x","start":50,"end":60,{result}}}"#
+    ))
+}
+
+fn ambiguous_fields(history: &History) -> Vec<&str> {
+    let fields = history.input().ignored_fields.iter();
+    fields.filter(|it| it.is_ambiguous).map(|it| it.name.as_str()).collect()
+}
+
+#[test]
+fn a_write_that_reports_an_error_may_or_may_not_have_happened() {
+    for fields in [
+        r#""end":40,"error":"timeout""#,
+        r#""end":40,"err":{"code":5}"#,
+        r#""end":40,"ok":false"#,
+        r#""end":40,"success":false"#,
+        r#""end":40,"status":false"#,
+        r#""end":40,"result":false"#,
+        r#""end":-1"#,
+    ] {
+        for result in [r#""output":1"#, r#""response":2"#] {
+            assert_eq!(verdict(&spans(fields, result)), Valid, "{fields}, {result}");
+        }
+        assert_eq!(verdict(&spans(fields, r#""output":null"#)), Invalid, "{fields}");
+    }
+}
+
+#[test]
+fn a_field_is_ambiguous_only_if_it_may_explain_a_violation() {
+    for (write, result, expected) in [
+        (r#""code":500"#, r#""output":1"#, vec!["code"]),
+        (r#""status":503"#, r#""output":1"#, vec!["status"]),
+        (r#""result":"busy""#, r#""output":1"#, vec!["output"]),
+        (r#""note":"timed out""#, r#""output":1"#, vec!["note"]),
+        (r#""outcome":"ok","error":"lost""#, r#""output":1"#, vec!["error"]),
+        (r#""outcome":"ok""#, r#""outcome":"ok","got":2"#, vec!["got"]),
+        (r#""outcome":"ok""#, r#""output":"TimeoutError""#, vec!["output"]),
+        (r#""error":null,"ok":true,"result":"OK""#, r#""output":1,"error":"""#, vec![]),
+        (r#""node":"n2","requestId":7"#, r#""output":1,"consistency":"one""#, vec![]),
+        (r#""outcome":"ok","code":200"#, r#""output":1"#, vec![]),
+    ] {
+        let history = spans(&format!(r#""end":40,{write}"#), result);
+        assert_eq!((verdict(&history), ambiguous_fields(&history)), (Invalid, expected), "{write}");
+    }
+}
+
+#[test]
+fn an_ok_event_may_have_ambiguous_fields_too() {
+    for (write, result, expected) in [
+        (r#""error":"timeout""#, r#""value":null"#, vec!["error"]),
+        (r#""index":1"#, r#""result":1"#, vec!["result"]),
+        (r#""index":1,"error":null"#, r#""value":null,"latency_ms":3"#, vec![]),
+    ] {
+        let history = read(&format!(
+            r#"{{"process":0,"type":"invoke","f":"write","value":1}}
+            {{"process":0,"type":"ok","f":"write","value":1,{write}}}
+            {{"process":0,"type":"invoke","f":"read"}}
+            {{"process":0,"type":"ok","f":"read",{result}}}"#
+        ));
+        assert_eq!((verdict(&history), ambiguous_fields(&history)), (Invalid, expected), "{write}");
+    }
+}

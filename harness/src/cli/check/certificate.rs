@@ -1,0 +1,124 @@
+//! `--certificate` and `--verify`: writes and verifies the proof of a verdict.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use checker::certificate::{self, Certificate, Claim, Kind, OfKey};
+use checker::model::FailedCas;
+use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undecided, Verdict};
+
+use super::selection::{Selected, is_about};
+use crate::cli::output_guard::OutputGuard;
+use crate::cli::print_error;
+use crate::cli::reproduction::Reproduction;
+
+/// Refuses a `path` that holds anything but an earlier certificate.
+pub(super) fn guard_output(guard: &OutputGuard, path: &Path) -> Result<()> {
+    let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
+    let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
+    guard.allow_only("--certificate", path, "a certificate", is_certificate)
+}
+
+/// Writes a certificate for the verdict on `property` to `path`. Returns an unknown finding if it proves less than
+/// `findings` claim.
+pub(super) fn issue(
+    history: &History,
+    property: Property,
+    terms: &Terms,
+    findings: &[Finding],
+    path: &Path,
+) -> Result<Option<Finding>> {
+    ensure!(
+        !findings.iter().any(Finding::uses_custom_model),
+        "no certificate exists for a run with a custom model"
+    );
+    let certificate =
+        property.certificate(history, terms).context("no certificate exists for this property")?;
+    let implied = checker::selection::implied_checker(history, property, terms).map(|it| it.name());
+    let mut violations = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
+    let is_violated = violations.any(|it| is_about(it, property) || implied == Some(&it.checker));
+    ensure!(
+        !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
+        "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks, or on etcd's model"
+    );
+    let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
+    std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))?;
+    // A key without any answer needs no claim.
+    let is_undecided = || {
+        !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
+    };
+    let gap = unproven(&certificate).filter(|_| is_undecided());
+    match Ruling::of_findings(findings).verdict() {
+        Verdict::Valid => return Ok(gap.map(|it| Finding::unknown("certificate", &it))),
+        Verdict::Invalid => {
+            gap.iter().for_each(|it| print_error(&format!("warning: {}", it.detail)))
+        }
+        Verdict::Unknown => {}
+    }
+    Ok(None)
+}
+
+/// Verifies the certificate at `path`. The first finding is what it proves about its property in `history`.
+pub(super) fn verify(
+    history: &History,
+    path: &Path,
+    run: Option<&Reproduction>,
+) -> Result<Selected> {
+    let name = path.display();
+    let text = decoding::read(path).with_context(|| format!("failed to read {name}"))?;
+    let certificate: Certificate = serde_json::from_slice(&text)
+        .with_context(|| format!("failed to read {name} as a certificate"))?;
+    let verdict = certificate::verify(history, &certificate)
+        .with_context(|| format!("{name} proves nothing about this history"))?;
+    let property = certificate.property;
+    let saved = run.map(Reproduction::saved_findings).unwrap_or_default();
+    ensure!(
+        verdict != Verdict::Valid
+            || !saved.iter().any(|it| is_about(it, property) && it.verdict() == Verdict::Invalid),
+        "{name} proves nothing about this run, whose workload found a violation of {property} that no certificate covers"
+    );
+    let gap = (verdict == Verdict::Unknown).then(|| {
+        unproven(&certificate)
+            .unwrap_or_else(|| Reason::Unproven.because("the certificate has no claim"))
+    });
+    let proof = Finding::new(property.name(), format!("{name} is verified"))
+        .with_anomalies(if verdict == Verdict::Invalid {
+            anomalies(&certificate)
+        } else {
+            Vec::new()
+        })
+        .with_undecided(gap);
+    assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
+    let mut findings = vec![proof];
+    let observes = certificate.keys.iter().any(|it| it.model == Some(Kind::RegisterObserved));
+    let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
+    findings.extend(checker::selection::inactivity(history, &[property], failed_cas));
+    findings.extend(checker::selection::unchecked_results(history, &[property]));
+    Ok(Selected { findings, ..Selected::default() })
+}
+
+/// Returns the first key about which `certificate` makes no claim.
+fn unproven(certificate: &Certificate) -> Option<Undecided> {
+    certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
+        let Claim::Unknown { why } = claim else { return None };
+        let key = key.as_ref().map(|it| format!(" of {it}")).unwrap_or_default();
+        let property = certificate.property;
+        Some(
+            Reason::Unproven
+                .because(format!("the certificate proves nothing about {property}{key}: {why}")),
+        )
+    })
+}
+
+fn anomalies(certificate: &Certificate) -> Vec<Anomaly> {
+    let anomaly = |OfKey { key, claim, .. }: &OfKey| {
+        let Claim::Invalid { anomaly, witness } = claim else { return None };
+        let lines = itertools::join(witness, ", ");
+        let because =
+            format!("The operations that begin on these lines have no valid order: {lines}.");
+        Some(Anomaly::named(anomaly, key.clone(), Vec::new(), because))
+    };
+    certificate.keys.iter().filter_map(anomaly).collect()
+}

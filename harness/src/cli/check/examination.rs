@@ -1,0 +1,297 @@
+//! Reads and checks one history, and turns what its files leave in doubt into gaps or errors.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::anyhow;
+use checker::{Finding, Format, Function, History, Property, Reason, Ruling, Terms, Undecided};
+use itertools::Itertools as _;
+use results::known::KnownOutcome;
+use results::printable::one_line;
+
+use super::arguments::CheckArguments;
+use super::history_result::HistoryResult;
+use super::reading::{self, Reading};
+use super::selection::{self, Selected};
+use super::source::Source;
+use super::{MESSAGE_CHARS, certificate, exporting, pictures};
+use crate::cli::output_guard::OutputGuard;
+use crate::cli::reproduction::Reproduction;
+use crate::cli::{Failure, print_error};
+
+/// The name of the finding with the gaps of a history's files.
+const INPUT: &str = "input";
+
+/// The warning for a history that is only sound in the order of its times.
+const BY_TIMES: &str = "timestamps contradict the line order, as when the logs of several clients are \
+    concatenated: checked in timestamp order";
+
+/// The check of one history, while it is under way.
+struct Examination<'a> {
+    path: &'a Path,
+    source: &'a Source,
+    /// The run whose plan decides how the history is checked.
+    run: Option<&'a Reproduction>,
+    arguments: &'a CheckArguments,
+    guard: OutputGuard,
+    warnings: Vec<String>,
+    gaps: Vec<Undecided>,
+    not_checked: Vec<String>,
+}
+
+/// Checks the history at `path`, and writes the files that the options ask for.
+pub(super) fn examine<'a>(
+    path: &'a Path,
+    arguments: &CheckArguments,
+) -> Result<HistoryResult<'a>, Failure> {
+    let source = Source::at(path).map_err(Failure::usage)?;
+    let run =
+        source.run.as_ref().filter(|it| arguments.promises.is_empty() || it.plan_file().exists());
+    if let Some(option) = run.and(arguments.interpreting_option()) {
+        return Err(Failure::usage(anyhow!(
+            "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
+             that without the plan",
+            path.display()
+        )));
+    }
+    let waivers = &arguments.waive.waivers;
+    if !arguments.needs_history()
+        && let Some(findings) = run.and_then(Reproduction::findings_without_history)
+    {
+        let selected = selection::among_plan(findings, &arguments.properties());
+        return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
+    }
+    let mut examination = Examination {
+        path,
+        source: &source,
+        run,
+        arguments,
+        guard: OutputGuard::new(source.files.iter().chain(&source.unread)),
+        warnings: Vec::new(),
+        gaps: Vec::new(),
+        not_checked: Vec::new(),
+    };
+    let (history, selected) = examination.carry_out()?;
+    let plan = run.and_then(|run| run.recorded_plan().ok());
+    let planned = plan.iter().flat_map(|it| &it.suite.waive);
+    let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
+    Ok(HistoryResult {
+        symptoms: Some(results::Symptom::all(&result.findings, Some(&history), None)),
+        faults: history.faults(),
+        known: plan
+            .and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &result.findings, false)),
+        warnings: examination.warnings,
+        ..result
+    })
+}
+
+impl Examination<'_> {
+    fn carry_out(&mut self) -> Result<(History, Selected), Failure> {
+        if let Some(path) = &self.arguments.certificate {
+            certificate::guard_output(&self.guard, path).map_err(Failure::usage)?;
+        }
+        let mut reading = self.read(reading::read).map_err(Failure::usage)?;
+        self.note_input(&reading.history);
+        let mut selected = if let Some(path) = &self.arguments.verify {
+            certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
+        } else {
+            self.check(&mut reading)?
+        };
+        if let Some(first) = self.gaps.first() {
+            selected
+                .findings
+                .push(Finding::unknown(INPUT, first).with_undecided(self.gaps.clone()));
+        }
+        selected.not_checked.append(&mut self.not_checked);
+        selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
+        Ok((reading.history, selected))
+    }
+
+    fn read(&self, read: reading::Reader) -> anyhow::Result<Reading> {
+        let CheckArguments { format, tuples, .. } = *self.arguments;
+        let reading = read(&self.source.files, format.map(Format::from), tuples.into())?;
+        Ok(Reading {
+            history: self.arguments.prepare(reading.history, self.run.is_some()),
+            ..reading
+        })
+    }
+
+    fn warn(&mut self, warning: String) {
+        print_error(&one_line(
+            &format!("warning: {}: {warning}", self.path.display()),
+            MESSAGE_CHARS,
+        ));
+        self.warnings.push(warning);
+    }
+
+    /// Reports what is missing from `history`.
+    fn note_input(&mut self, history: &History) {
+        let input = history.input();
+        input.warnings.iter().for_each(|warning| self.warn(warning.clone()));
+        self.gaps.extend(input.truncation.iter().map(|it| Reason::IncompleteHistory.because(it)));
+        let source = self.source;
+        for file in &source.unread {
+            let warning = format!("{} is empty or was not read", file.display());
+            if self.path.is_dir() && Source::has_events(file) {
+                self.gaps.push(Reason::IncompleteHistory.because(&warning));
+            } else {
+                self.not_checked.push(file.display().to_string());
+            }
+            self.warn(warning);
+        }
+    }
+
+    fn check(&mut self, reading: &mut Reading) -> Result<Selected, Failure> {
+        let (began, budget) = (Instant::now(), self.arguments.judge.start());
+        let terms = self.arguments.terms(budget.budget());
+        let mut selected = selection::check(self.run, &reading.history, self.arguments, &terms)?;
+        if reading.history.times_go_back() {
+            self.check_in_time_order(reading, &mut selected, &terms)?;
+        }
+        let took = began.elapsed();
+        if self.run.is_none() && is_violated(&selected) {
+            self.refuse_ambiguous_fields(&reading.history)?;
+        }
+        if is_violated(&selected) {
+            checker::mixed_types(&reading.history).into_iter().for_each(|it| self.warn(it));
+        }
+        self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
+        self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
+        if self.arguments.stats {
+            print_error(&reading.stats(took));
+        }
+        Ok(selected)
+    }
+
+    /// Checks a history whose timestamps contradict its lines in their order too. A violation must exist in both.
+    fn check_in_time_order(
+        &mut self,
+        reading: &mut Reading,
+        selected: &mut Selected,
+        terms: &Terms,
+    ) -> Result<(), Failure> {
+        let not_checked = "the order of the timestamps, which contradicts that of the lines";
+        if !is_violated(selected) && !may_join_logs(&reading.history) {
+            self.not_checked.push(not_checked.to_owned());
+            return Ok(());
+        }
+        let sorted = match self.read(reading::sorted) {
+            Ok(sorted) => sorted,
+            Err(error) if is_violated(selected) => {
+                return Err(Failure::usage(error.context(
+                    "the history has a violation in line order, but its timestamps contradict that order, as when \
+                     the logs of several clients are concatenated",
+                )));
+            }
+            Err(_) if reading::can_repeat(&self.source.files) => {
+                self.not_checked.push(not_checked.to_owned());
+                return Ok(());
+            }
+            Err(error) => {
+                let why = format!("timestamps contradict the line order: {error}");
+                self.gaps.push(Reason::AmbiguousOrder.because(why));
+                return Ok(());
+            }
+        };
+        let by_times = selection::check(self.run, &sorted.history, self.arguments, terms)?;
+        let anomaly = by_times.findings.iter().flat_map(|it| &it.anomalies).next();
+        match (is_violated(selected), anomaly) {
+            (true, None) => {
+                (*reading, *selected) = (sorted, by_times);
+                self.warn(BY_TIMES.to_owned());
+            }
+            (false, Some(anomaly)) => self.gaps.push(Reason::AmbiguousOrder.because(format!(
+                "the history has no violation in line order, but one in timestamp order: {}",
+                anomaly.name
+            ))),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Fails if an ignored field may explain the violation in `history`, and otherwise names the ignored ones.
+    fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
+        let fields = &history.input().ignored_fields;
+        let quote = |name: &str| format!("`{}`", one_line(name, 100));
+        if let Some(field) = fields.iter().filter(|it| it.is_ambiguous).min_by_key(|it| it.line) {
+            return Err(Failure::usage(anyhow!(
+                "{} would be invalid, but its field {} (first on line {}) is ignored, and may hold the outcome, result \
+                 or key of an operation. Record that as docs/reference/histories.md says, or remove the field",
+                self.path.display(),
+                quote(&field.name),
+                field.line
+            )));
+        }
+        let names =
+            fields.iter().filter(|it| it.name != "index").map(|it| quote(&it.name)).join(", ");
+        if !names.is_empty() {
+            self.warn(format!("these fields were ignored: {names}"));
+        }
+        Ok(())
+    }
+
+    /// Notes that the model of a register has skipped failed compare-and-sets, if it has.
+    fn unchecked_mismatches(&self, history: &History, selected: &Selected) -> Option<String> {
+        let ledger = history.ledger();
+        let is_skipped = self.run.is_none()
+            && !self.arguments.failed_cas_observes
+            && selected.findings.iter().any(|it| it.checker == Property::Linearizability.name())
+            && ledger.functions().contains(&Function::Cas)
+            && ledger
+                .entries()
+                .iter()
+                .any(|it| *ledger.function(it) == Function::Cas && ledger.was_declined(it));
+        is_skipped.then(|| {
+            "whether each failed compare-and-set found another value (--failed-cas-observes)"
+                .to_owned()
+        })
+    }
+
+    /// Writes the files of `--export`, `--certificate` and `--pictures`.
+    fn write_files(
+        &self,
+        history: &History,
+        selected: &mut Selected,
+        terms: &Terms,
+    ) -> anyhow::Result<()> {
+        let arguments = self.arguments;
+        if let Some(path) = &arguments.export {
+            exporting::export(history, path, &self.guard)?;
+        }
+        if let Some(path) = &arguments.certificate {
+            // An export may have created the file meanwhile.
+            certificate::guard_output(&self.guard, path)?;
+            let property =
+                arguments.certified()?.unwrap_or_else(|| checker::usual_property(history));
+            let gap = certificate::issue(
+                history,
+                property.applied_to(history),
+                terms,
+                &selected.findings,
+                path,
+            )?;
+            selected.findings.extend(gap);
+        }
+        if let Some(directory) = &arguments.pictures {
+            let drawn = pictures::draw(history, &selected.findings, directory, &self.guard)?;
+            print_error(&format!("{drawn} drawn into {}", directory.display()));
+        }
+        Ok(())
+    }
+}
+
+fn is_violated(selected: &Selected) -> bool {
+    Ruling::of_findings(&selected.findings).is_violated
+}
+
+/// Whether `history` has two parts without a common process. Otherwise one recorder has ordered its lines.
+fn may_join_logs(history: &History) -> bool {
+    let entries = history.ledger().entries();
+    let last: HashMap<_, _> = entries.iter().map(|it| (it.process, it.invoked)).collect();
+    let mut reach = 0;
+    entries.iter().tuple_windows().any(|(entry, next)| {
+        reach = last[&entry.process].max(reach);
+        reach < next.invoked
+    })
+}

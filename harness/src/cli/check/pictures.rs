@@ -1,0 +1,33 @@
+//! `--pictures`: draws each counterexample as an SVG file.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use checker::{Finding, History};
+use itertools::Itertools as _;
+
+use crate::cli::output_guard::OutputGuard;
+
+/// Draws the counterexamples into `directory`, numbered from the earliest. Returns the number of files.
+pub(super) fn draw(
+    history: &History,
+    findings: &[Finding],
+    directory: &Path,
+    guard: &OutputGuard,
+) -> Result<usize> {
+    let name = directory.display();
+    fs::create_dir_all(directory).with_context(|| format!("failed to create {name}"))?;
+    let (faults, mut drawn) = (history.faults(), 0);
+    let anomalies = findings.iter().flat_map(|finding| &finding.anomalies);
+    for anomaly in anomalies.sorted_by_key(|it| it.occurred_at()) {
+        let Some(picture) = results::witness_svg(anomaly, &faults) else { continue };
+        drawn += 1;
+        let file = directory.join(format!("{drawn}-{}.svg", anomaly.name.replace([' ', '/'], "-")));
+        let is_picture = || fs::read(&file).is_ok_and(|it| it.starts_with(b"<svg"));
+        guard.allow_only("--pictures", &file, "a picture", is_picture)?;
+        fs::write(&file, secrets::mask(&picture))
+            .with_context(|| format!("failed to write {}", file.display()))?;
+    }
+    Ok(drawn)
+}

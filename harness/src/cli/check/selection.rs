@@ -1,0 +1,124 @@
+//! Decides which findings a history gets: those of its plan, of `--property`, or of its operations.
+//!
+//! For a run, `--property` only selects among the plan's findings, so it cannot contradict the run.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, anyhow, bail};
+use checker::{Finding, History, Level, Property, Terms, Verdict};
+use itertools::Itertools as _;
+use results::printable::one_line;
+
+use super::arguments::{CheckArguments, ONLY_BANKS};
+use crate::cli::Failure;
+use crate::cli::reproduction::Reproduction;
+
+/// The checks of a keyspace on which the verdicts of all its properties depend.
+const EVIDENCE: [&str; 2] = ["activity", "evidence"];
+
+/// Findings, and what they leave out because it was not asked for.
+#[derive(Default)]
+pub(super) struct Selected {
+    pub(super) findings: Vec<Finding>,
+    pub(super) not_checked: Vec<String>,
+}
+
+/// Checks `history`, against the plan of `run` if there is one.
+pub(super) fn check(
+    run: Option<&Reproduction>,
+    history: &History,
+    arguments: &CheckArguments,
+    terms: &Terms,
+) -> Result<Selected, Failure> {
+    if arguments.promises.iter().any(|it| it.is_item_only)
+        && checker::Transactions::has_predicate_reads(history)
+    {
+        return Err(Failure::usage(anyhow!(
+            "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"
+        )));
+    }
+    let mut properties = arguments.properties();
+    let Some(run) = run else {
+        let findings = match &properties[..] {
+            [] => infer(history, terms).map_err(Failure::usage)?,
+            _ => check_named(history, properties, terms),
+        };
+        return Ok(Selected { findings, ..Selected::default() });
+    };
+    let mut findings =
+        run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget)?;
+    // A measurement is no verdict, so the plan need not ask for it.
+    properties.dedup();
+    for measurement in properties.iter().filter(|it| it.is_measurement()) {
+        if terms.quorum.is_some() || !findings.iter().any(|it| is_about(it, *measurement)) {
+            findings.retain(|it| !is_about(it, *measurement));
+            findings.push(measurement.checker(terms).check(history));
+        }
+    }
+    among_plan(findings, &properties).map_err(Failure::usage)
+}
+
+fn infer(history: &History, terms: &Terms) -> Result<Vec<Finding>> {
+    let checkers = checker::for_history(history, terms);
+    if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Property::Bank.name()) {
+        bail!(ONLY_BANKS);
+    }
+    Ok(checker::check_all(history, &checkers))
+}
+
+fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) -> Vec<Finding> {
+    // Checkers that search run last, because they may use up the time limit.
+    properties.sort_by_key(|it| matches!(it, Property::Linearizability | Property::Sequential));
+    let implied =
+        properties.iter().filter_map(|it| checker::selection::implied_checker(history, *it, terms));
+    let named = properties.iter().map(|it| it.applied_to(history).checker(terms));
+    let checkers: Vec<_> = implied.chain(named).collect();
+    let mut findings = checker::check_all(history, &checkers);
+    findings.extend(checker::selection::inactivity(history, &properties, terms.failed_cas));
+    findings.extend(checker::CorruptValues::violation(history));
+    findings.extend(checker::selection::unchecked_results(history, &properties));
+    findings
+}
+
+/// Removes from the `findings` of a run those about other `properties`, if any are named. Evidence and crashes stay.
+pub(super) fn among_plan(findings: Vec<Finding>, properties: &[Property]) -> Result<Selected> {
+    if properties.is_empty() {
+        return Ok(Selected { findings, ..Selected::default() });
+    }
+    let is_checked = |property: &Property| findings.iter().any(|it| is_about(it, *property));
+    if let Some(missing) = properties.iter().find(|it| !is_checked(it)) {
+        let checked = Property::all().filter(is_checked).join(", ");
+        bail!(
+            "this run does not check {missing}, and -p selects among its properties ({}); name its \
+             history.jsonl to check that without the plan",
+            if checked.is_empty() { "none" } else { &checked }
+        );
+    }
+    let is_named = |finding: &Finding| properties.iter().any(|it| is_about(finding, *it));
+    let keyspaces: BTreeSet<_> =
+        findings.iter().filter(|it| is_named(it)).filter_map(|it| it.keyspace.clone()).collect();
+    let (findings, others): (Vec<_>, Vec<_>) = findings.into_iter().partition(|finding| {
+        is_named(finding)
+            || match &finding.keyspace {
+                Some(keyspace) => {
+                    keyspaces.contains(keyspace) && EVIDENCE.contains(&&*finding.checker)
+                }
+                None => !Property::all().any(|it| is_about(finding, it)),
+            }
+    });
+    let failed = others.iter().filter(|it| it.verdict() != Verdict::Valid);
+    Ok(Selected { findings, not_checked: failed.map(describe_omission).collect() })
+}
+
+fn describe_omission(finding: &Finding) -> String {
+    let keyspace = finding.keyspace.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+    let name = one_line(&format!("{}{keyspace}", finding.checker), 200);
+    format!("{name}, which -p leaves out, and which is {} in this run", finding.verdict())
+}
+
+/// Whether `finding` is the result of the checker of `property`.
+pub(super) fn is_about(finding: &Finding, property: Property) -> bool {
+    property.checker(&Terms::default()).name() == finding.checker
+        // Of transactions, `causal` is an isolation level.
+        || property == Property::Causal && Level::CAUSAL.name() == finding.checker
+}
