@@ -118,9 +118,16 @@ fn a_counterexample_rules_out_every_initial_value() {
 
 #[test]
 fn every_counterexample_of_a_register_is_a_violation_by_itself() {
-    let checker = Property::Linearizability.checker(&terms());
+    use Property::{Causal, Linearizability, Sequential, Sessions, StaleReads};
+    for property in [Linearizability, StaleReads, Sequential, Causal, Sessions] {
+        assert_counterexamples_suffice(property);
+    }
+}
+
+fn assert_counterexamples_suffice(property: Property) {
+    let checker = property.checker(&terms());
     let mut counterexamples = 0;
-    for seed in 0..2_000 {
+    for seed in 0..600 {
         let mut rng = rng(seed);
         let operation = |_| {
             let [a, b] = [(); 2].map(|()| ["nil", "1", "2", "3"][rng.random_range(0..4)]);
@@ -133,11 +140,11 @@ fn every_counterexample_of_a_register_is_a_violation_by_itself() {
         let operations = (0..2 + seed % 4).map(operation).collect::<Vec<_>>().join(";");
         for anomaly in checker.check(&serial(&operations)).anomalies {
             let alone = checker.check(&canonical::replay(&anomaly.witness));
-            assert_eq!(alone.verdict(), Invalid, "{operations}: {}", anomaly.because);
+            assert_eq!(alone.verdict(), Invalid, "{property}, {operations}: {}", anomaly.because);
             counterexamples += 1;
         }
     }
-    assert!(counterexamples > 500, "{counterexamples}");
+    assert!(counterexamples > 90, "{property}: {counterexamples}");
 }
 
 /// Returns two writes and a read in one line each, with these further fields in the last two.

@@ -3,7 +3,7 @@
 //! A checker assumes one initial value, and shows the fewest operations that contradict it. A lone read of 7 is such
 //! a counterexample, but a register may have begun as 7. The operations that rule this out belong to the proof.
 
-use hashbrown::{HashMap, HashSet};
+use hashbrown::HashMap;
 
 use super::initial_value::{Deed, UnknownInitial};
 use crate::canonical;
@@ -17,7 +17,7 @@ use crate::operation::Operation;
 use crate::verdict::reason::Reason;
 
 /// The most initial values that are ruled out for one key. Each costs a check of the history.
-const ROUNDS_MAX: usize = 4;
+const ROUNDS_MAX: usize = 8;
 
 /// Larger counterexamples are left as they are.
 const OPERATIONS_MAX: usize = 64;
@@ -45,24 +45,26 @@ impl UnknownInitial {
         let excuse = |anomaly: &Anomaly| self.excuse(ledger, &registers, anomaly, has_guesses);
         let mut open: Vec<&mut Anomaly> = finding.anomalies.iter_mut().collect();
         for _ in 0..ROUNDS_MAX {
-            let (mut excused, mut keys) = (Vec::new(), HashSet::new());
+            let (mut excused, mut deferred) = (Vec::new(), Vec::new());
+            let mut assumed = HashMap::new();
             for anomaly in open {
-                if let Some(excuse) = excuse(anomaly)
-                    && !self.add_earlier_update(
-                        ledger,
-                        registers[&excuse.reader.key],
-                        excuse,
-                        anomaly,
-                    )
-                    && keys.insert(excuse.reader.key)
-                {
+                let Some(excuse) = excuse(anomaly) else { continue };
+                let key = excuse.reader.key;
+                if self.add_earlier_update(ledger, registers[&key], excuse, anomaly) {
+                    continue;
+                }
+                // One check can assume only one value for each key.
+                if *assumed.entry(key).or_insert(excuse.value) == excuse.value {
                     excused.push((anomaly, excuse));
+                } else {
+                    deferred.push(anomaly);
                 }
             }
             if excused.is_empty() {
                 return;
             }
             open = self.add_other_violations(history, excused);
+            open.append(&mut deferred);
         }
     }
 
