@@ -183,15 +183,17 @@ impl SnapshotOptions {
         let default = if origin == Origin::Live { Form::Outline } else { Form::Full };
         let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default));
         let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());
-        let (verdict, outcome) = match (&diff, &file.text) {
-            (None, _) => (Verdict::Valid, "matches"),
+        let outcome = match (&diff, &file.text) {
+            (None, _) => "matches",
             _ if self.update_snapshot => {
                 file.write(&snapshot).map_err(Failure::usage)?;
-                (Verdict::Valid, "was updated")
+                "was updated"
             }
-            (_, None) => (Verdict::Invalid, "does not exist; create it with --update-snapshot"),
-            _ => (Verdict::Invalid, "differs; accept the change with --update-snapshot"),
+            (_, None) => "does not exist; create it with --update-snapshot",
+            _ => "differs; accept the change with --update-snapshot",
         };
+        // The snapshot is what the input asks for, also where it has gaps.
+        let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
         Ok(Comparison {
             verdict,
             message: format!("The snapshot {} {outcome}.", file.name),
