@@ -87,7 +87,8 @@ pub use checkers::{
 pub use event::{Event, Function, Kind, Note, Process, Value};
 pub use fault::FaultWindow;
 pub use finding::{
-    Anomaly, AwaitedData, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Verdict,
+    Anomaly, AwaitedData, Checker, Dependency, DependencyKind, Finding, LevelVerdict, Needs,
+    ReplicaReads, Verdict,
 };
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
 pub use histories::input_report::{IgnoredField, InputReport};
@@ -110,6 +111,7 @@ pub use selection::{check_all, for_history, usual_property};
 #[doc(hidden)]
 pub use verdict::crash_cause::CrashCause;
 pub use verdict::gap::{Gap, GapKind};
+pub use verdict::obligation::Obligations;
 #[doc(hidden)]
 pub use verdict::obligation::{Obligation, Status};
 pub use verdict::reason::{Reason, Undecided};

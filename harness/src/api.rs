@@ -14,9 +14,9 @@
 
 #[doc(inline)]
 pub use checker::{
-    Anomaly, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event, Finding, Function,
-    Gap, History, ModelChecker, Operation, Reason, SequentialModel, TypedHistory, Undecided, Value,
-    Verdict, check, check_within,
+    Anomaly, AnomalyKind, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event,
+    Finding, Function, Gap, History, ModelChecker, Needs, Operation, Reason, ReplicaReads,
+    SequentialModel, TypedHistory, Undecided, Value, Verdict, check, check_within,
 };
 #[doc(inline)]
 pub use results::Snapshot;

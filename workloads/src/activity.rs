@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use checker::{Activity, Checker, Finding, Function, History, Keyspace, Operation, Reason, Value};
+use checker::{
+    Activity, Checker, Finding, Function, History, Keyspace, Needs, Operation, Reason, Value,
+};
 
 /// [`Activity`] of a keyspace, which is also unknown if one kind of operation never succeeded.
 pub(crate) struct FullActivity(pub(crate) String);
@@ -15,8 +17,8 @@ impl Checker for FullActivity {
         "activity"
     }
 
-    fn checks_activity(&self) -> bool {
-        true
+    fn needs(&self) -> Needs {
+        Needs { checks_activity: true, ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {

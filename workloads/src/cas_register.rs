@@ -13,8 +13,8 @@ use checker::model::FailedCas;
 use checker::notes::RoundKind;
 use checker::{
     Budget, Checker, Event, Finding, Function, Gap, History, HistoryError, Keyspace, Kind,
-    Linearizability, Obligation, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds,
-    Terms, Value, Verdict,
+    Linearizability, Needs, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds, Terms,
+    Value, Verdict,
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -83,7 +83,7 @@ impl Workload for CasRegisterOptions {
             other => promise::checker(*other, &self.keyspace, replicas, &Terms::default()),
         };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
-        std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
+        std::iter::once(activity).chain(self.properties().iter().map(checker)).collect()
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
@@ -152,9 +152,8 @@ impl Checker for CasChecker {
         "linearizability"
     }
 
-    /// It needs ordinary final reads, but awaits nothing: a linearizable register does not lag.
-    fn obligations(&self, _: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
-        (kind == RoundKind::Ordinary).then(Vec::new)
+    fn needs(&self) -> Needs {
+        Needs { ordinary_reads: true, ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {

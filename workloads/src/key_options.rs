@@ -22,7 +22,10 @@ macro_rules! key_options {
             $($(#[doc = $doc])+ #[schemars(range(min = $min, max = $max))] pub $field: $type,)*
             $($($(#[$($attribute)*])+ pub $plain: $plain_type,)*)?
             /// The properties to check. Replaces the default list.
-            pub checkers: Vec<crate::KeyProperty>,
+            // A plan omits the default, which needs no local reads, although it has `convergence`.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            #[schemars(with = "Vec<crate::KeyProperty>", extend("default" = $options::DEFAULT_CHECKERS))]
+            pub checkers: Option<Vec<crate::KeyProperty>>,
         }
 
         impl Default for $options {
@@ -31,19 +34,26 @@ macro_rules! key_options {
                     keyspace: $name.into(),
                     $($field: $value,)*
                     $($($plain: <$plain_type>::default(),)*)?
-                    checkers: vec![$(crate::KeyProperty::$default),*],
+                    checkers: None,
                 }
             }
         }
 
         impl $options {
+            const DEFAULT_CHECKERS: &[crate::KeyProperty] = &[$(crate::KeyProperty::$default),*];
+
+            /// Returns the properties to check: `checkers`, or else the default ones.
+            pub fn properties(&self) -> &[crate::KeyProperty] {
+                self.checkers.as_deref().unwrap_or(Self::DEFAULT_CHECKERS)
+            }
+
             /// Rejects invalid options.
             pub fn validate(&self) -> Result<(), crate::OptionsError> {
                 crate::options::keyspace(&self.keyspace)?;
                 $(crate::options::between($key, self.$field, $min, $max)?;)*
                 let known = crate::promise::of_datatype($name);
                 $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
-                crate::options::properties(&self.checkers, &known)
+                crate::options::properties(self.properties(), &known)
             }
         }
 
@@ -61,7 +71,9 @@ macro_rules! key_options {
 
             fn vary(&mut self, variation: &mut crate::Variation<'_>) {
                 self.vary_options(variation);
-                self.checkers.retain(|property| !property.is_deadline());
+                if let Some(checkers) = &mut self.checkers {
+                    checkers.retain(|property| !property.is_deadline());
+                }
             }
         }
     };

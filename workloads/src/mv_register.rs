@@ -88,7 +88,7 @@ impl Workload for MvRegisterOptions {
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         panel(
-            &self.checkers,
+            self.properties(),
             Datatype::Siblings,
             &self.keyspace,
             replicas,

@@ -187,7 +187,14 @@ impl Workload for RegisterOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(&self.checkers, Datatype::Register, &self.keyspace, replicas, budget, self.conflicts)
+        panel(
+            self.properties(),
+            Datatype::Register,
+            &self.keyspace,
+            replicas,
+            budget,
+            self.conflicts,
+        )
     }
 }
 

@@ -108,7 +108,14 @@ impl Workload for SetOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(&self.checkers, Datatype::Set, &self.keyspace, replicas, budget, Conflicts::RealTime)
+        panel(
+            self.properties(),
+            Datatype::Set,
+            &self.keyspace,
+            replicas,
+            budget,
+            Conflicts::RealTime,
+        )
     }
 }
 

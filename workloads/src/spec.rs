@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-use checker::{Budget, Checker};
+use checker::{Budget, Checker, ReplicaReads};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeSeed, EnumAccess, MapAccess, VariantAccess, Visitor};
@@ -136,13 +136,31 @@ impl WorkloadSpec {
         let workload = self.build();
         let mut checkers = workload.checkers(replicas, budget);
         if matches!(self.without_command(), Self::Registered(_))
-            && !checkers.iter().any(|it| it.checks_activity())
+            && !checkers.iter().any(|it| it.needs().checks_activity)
         {
             checkers.insert(0, Box::new(FullActivity(self.keyspace().to_owned())));
         }
         checkers
             .extend(self.checker_commands().into_iter().map(|it| Box::new(it) as Box<dyn Checker>));
         checkers
+    }
+
+    /// Whether one of its checkers needs local reads, as `convergence` does.
+    pub fn compares_replicas(&self) -> bool {
+        let checkers = self.build().checkers(1, &Budget::default());
+        checkers.iter().any(|it| it.needs().replicas == ReplicaReads::AllLocal)
+    }
+
+    /// Whether the user has asked for such a checker. By default it applies only if there are local reads.
+    pub fn demands_local_reads(&self) -> bool {
+        let has_default_checkers = match self.without_command() {
+            Self::Register(it) => it.checkers.is_none(),
+            Self::CasRegister(it) => it.checkers.is_none(),
+            Self::MvRegister(it) => it.checkers.is_none(),
+            Self::Set(it) => it.checkers.is_none(),
+            other => matches!(other, Self::Pipeline(_)),
+        };
+        !has_default_checkers && self.compares_replicas()
     }
 
     /// Returns the programs that check the history: the workload's own, and the suite's `check-command`.
@@ -279,7 +297,7 @@ mod tests {
         let yaml = "workloads:\n  - register: { checkers: [stale-reads, linearizable] }\n";
         let specs = parse(yaml).unwrap();
         let WorkloadSpec::Register(options) = &specs[0] else { panic!("{specs:?}") };
-        assert_eq!(options.checkers, [KeyProperty::StaleReads, KeyProperty::Linearizability]);
+        assert_eq!(options.properties(), [KeyProperty::StaleReads, KeyProperty::Linearizability]);
     }
 
     #[test]

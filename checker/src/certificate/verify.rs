@@ -35,9 +35,9 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
     if let Some(line) = certificate.keys.iter().find_map(|of| unordered_read(history, of)) {
         return Err(refuted("", format!("line {line} reads a list as a set, which has no order")));
     }
-    let time = match certificate.property {
-        Property::Linearizability => Time::Real,
-        Property::Sequential => Time::Session,
+    let (time, history) = match certificate.property {
+        Property::Linearizability => (Time::Real, &*history.with_final_client_reads()),
+        Property::Sequential => (Time::Session, history),
         _ => return of_all(history, certificate).map_err(|why| refuted("all keys", why)),
     };
     let mut keys = BTreeMap::<Option<&str>, Vec<&Operation>>::new();

@@ -216,6 +216,11 @@ impl History {
         &self.ledger
     }
 
+    /// *Requires* that no list of events or operations has been built yet.
+    pub(super) fn ledger_mut(&mut self) -> &mut Ledger {
+        &mut self.ledger
+    }
+
     /// Returns the nemesis events, in real-time order.
     pub fn nemesis(&self) -> &[Event] {
         &self.nemesis

@@ -1,6 +1,7 @@
 //! Histories in memory: events, operations, their compact table, and their descriptions.
 
 pub mod canonical;
+mod client_reads;
 pub(crate) mod etcd;
 pub mod event;
 pub mod fault;

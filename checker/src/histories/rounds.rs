@@ -9,12 +9,15 @@ use crate::histories::notes::{
 };
 use crate::history::History;
 use crate::operation::Operation;
+use crate::verdict::reason::Reason;
 
 /// The rounds of all keyspaces, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Rounds {
     rounds: Vec<RecordedRound>,
     without_local_reads: Vec<String>,
+    /// The nodes that have answered the reads of some keys, and kept failing those of others.
+    partly_readable: Vec<String>,
 }
 
 /// A round, and where it is in its history.
@@ -65,7 +68,12 @@ impl Rounds {
         }
         let without_local_reads =
             history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect();
-        Rounds { rounds, without_local_reads }
+        let partly_readable = history
+            .notes_of::<Limits>()
+            .flat_map(|it| it.undecided)
+            .filter_map(|it| it.node.filter(|_| it.reason == Reason::UnreadableKeys))
+            .collect();
+        Rounds { rounds, without_local_reads, partly_readable }
     }
 
     /// Returns the rounds in order.
@@ -90,6 +98,11 @@ impl Rounds {
     /// Whether the client of `keyspace` has declined local reads as unsupported.
     pub fn lacks_local_reads(&self, keyspace: &str) -> bool {
         self.without_local_reads.iter().any(|it| it == keyspace)
+    }
+
+    /// Whether `node` has answered final reads, but not those of every key.
+    pub(crate) fn is_partly_readable(&self, node: &str) -> bool {
+        self.partly_readable.iter().any(|it| it == node)
     }
 
     /// Whether the operation on `line` is an ordinary final read of `key` that follows local ones.

@@ -1,6 +1,6 @@
 //! Checks the property that decides the verdict, and reports which others of the datatype hold.
 
-use crate::finding::{AwaitedData, Checker, Finding, Verdict};
+use crate::finding::{Checker, Finding, Needs, Verdict};
 use crate::history::History;
 use crate::properties::Property;
 
@@ -53,16 +53,8 @@ impl Checker for Survey {
         self.required.name()
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        self.required.awaited_data()
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        self.required.is_missing_data(finding)
-    }
-
-    fn needs_all_replicas(&self) -> bool {
-        self.required.needs_all_replicas()
+    fn needs(&self) -> Needs {
+        self.required.needs()
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub use super::checker::{AwaitedData, Checker};
+pub use super::checker::Checker;
 use super::gap::Gap;
+pub use super::needs::{AwaitedData, Needs, ReplicaReads};
 use super::reason::{Reason, Undecided};
 use super::ruling::Ruling;
 pub use super::ruling::Verdict;

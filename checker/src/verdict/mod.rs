@@ -2,10 +2,12 @@
 //! shrinking of counterexamples.
 
 pub(crate) mod checker;
+pub(crate) mod conflicts;
 pub(crate) mod crash_cause;
 pub mod finding;
 pub(crate) mod gap;
 pub mod level;
+pub(crate) mod needs;
 pub(crate) mod obligation;
 pub(crate) mod reason;
 pub(crate) mod ruling;

@@ -1,5 +1,35 @@
 //! An obligation: what a checker requires of one key after the faults.
 
+use super::conflicts::Conflicts;
+use crate::keyspace::Keyspace;
+
+/// What a built-in checker requires of each key in a keyspace.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Obligations {
+    pub(crate) keyspace: Keyspace,
+    pub(crate) requirement: Requirement,
+}
+
+/// What the final reads of a key must show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Requirement {
+    /// Every acknowledged write, or a legitimate overwrite.
+    Writes(Conflicts),
+    /// No value that was removed.
+    Removals(Conflicts),
+    /// The same values and versions on all replicas.
+    EqualCopies,
+    /// Every known element of a set. If `is_inserted`, a write adds one.
+    Elements { is_inserted: bool },
+}
+
+impl Requirement {
+    /// Applies it to the keys of `keyspace`.
+    pub(crate) fn in_keyspace(self, keyspace: &Keyspace) -> Obligations {
+        Obligations { keyspace: keyspace.clone(), requirement: self }
+    }
+}
+
 /// The state of an obligation, as far as the final reads show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

@@ -1,6 +1,6 @@
 //! Selects the checkers that judge a suite.
 
-use checker::{Budget, Checker};
+use checker::{Budget, Checker, ReplicaReads};
 
 use super::suite::Suite;
 
@@ -22,7 +22,8 @@ pub(crate) fn checkable_promises(
         let keyspace = load.workload.keyspace();
         if without_local_reads.iter().any(|it| it == keyspace) {
             let all = load.workload.checkers(1, budget);
-            checkers.extend(all.into_iter().filter(|it| it.name() != "convergence"));
+            checkers
+                .extend(all.into_iter().filter(|it| it.needs().replicas != ReplicaReads::AllLocal));
         } else {
             checkers.extend(load.workload.checkers(target.replicas(suite, keyspace), budget));
         }

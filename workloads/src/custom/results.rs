@@ -1,7 +1,7 @@
 //! Keeps built-in checkers from misreading the results of custom operations.
 
 use checker::Function::{Acquire, Add, Append, Cas, Delete, Enqueue, Release, Remove, Write};
-use checker::{AwaitedData, Checker, Finding, History, Keyspace, Operation, Reason, Value};
+use checker::{Checker, Finding, History, Keyspace, Needs, Operation, Reason, Value};
 
 /// A built-in checker that is `Unknown` if an update has a result which may mean a refusal, such as
 /// `"full"`. By itself it would assume that the update took effect.
@@ -12,16 +12,9 @@ impl Checker for KnownResults {
         self.1.name()
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        self.1.awaited_data()
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        self.1.is_missing_data(finding)
-    }
-
-    fn needs_all_replicas(&self) -> bool {
-        self.1.needs_all_replicas()
+    /// Obligations would bypass the check of the results, so the harness asks `check` instead.
+    fn needs(&self) -> Needs {
+        Needs { obligations: None, ..self.1.needs() }
     }
 
     fn check(&self, history: &History) -> Finding {

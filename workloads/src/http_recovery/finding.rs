@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use checker::{
-    Anomaly, AnomalyKind, Checker, FaultWindow, Finding, History, Operation, Reason, Undecided,
+    Anomaly, AnomalyKind, Checker, FaultWindow, Finding, History, Needs, Operation, Reason,
+    Undecided,
 };
 
 use super::statuses::{self, RATE_LIMITED, ResultClass};
@@ -24,8 +25,8 @@ impl Checker for HttpRecovery {
         "http-recovery"
     }
 
-    fn checks_activity(&self) -> bool {
-        true
+    fn needs(&self) -> Needs {
+        Needs { checks_activity: true, ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -31,7 +31,7 @@ impl CounterOptions {
     fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
-        variation.is_searched = self.checkers.contains(&crate::KeyProperty::Linearizability);
+        variation.is_searched = self.properties().contains(&crate::KeyProperty::Linearizability);
     }
 }
 
@@ -68,7 +68,7 @@ impl Workload for CounterOptions {
     fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let terms =
             Terms { model: Some(ModelName::Counter), budget: budget.clone(), ..Terms::default() };
-        super::checkers(&self.keyspace, &self.checkers, &terms)
+        super::checkers(&self.keyspace, self.properties(), &terms)
     }
 }
 

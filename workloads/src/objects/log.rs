@@ -66,7 +66,7 @@ impl Workload for LogOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, &self.checkers, &Terms::default())
+        super::checkers(&self.keyspace, self.properties(), &Terms::default())
     }
 }
 

@@ -46,7 +46,7 @@ impl Workload for UniqueIdsOptions {
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
         let terms = Terms { model: Some(ModelName::UniqueIds), ..Terms::default() };
-        super::checkers(&self.keyspace, &self.checkers, &terms)
+        super::checkers(&self.keyspace, self.properties(), &terms)
     }
 }
 

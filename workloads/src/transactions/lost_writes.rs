@@ -11,7 +11,8 @@
 use std::collections::BTreeMap;
 
 use checker::{
-    Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Operation, Reason, Rounds, Value,
+    Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Needs, Operation, Reason,
+    ReplicaReads, Rounds, Value,
 };
 
 use super::micro_op::{self, Action, MicroOp};
@@ -42,16 +43,12 @@ impl Checker for LostWrites {
         checker::Property::LostWrites.name()
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        Some(AwaitedData::Writes)
-    }
-
-    fn is_missing_data(&self, _: &Finding) -> bool {
-        true
-    }
-
-    fn needs_all_replicas(&self) -> bool {
-        true
+    fn needs(&self) -> Needs {
+        Needs {
+            awaited_data: Some(AwaitedData::Writes),
+            replicas: ReplicaReads::All,
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -6,34 +6,16 @@
 
 use std::ops::Range;
 
-use serde::{Deserialize, Serialize};
-
 use super::key::{Act, Role};
 use crate::fault::FaultWindow;
 use crate::histories::prose::LabelledOperations;
 use crate::history::History;
 use crate::ledger::Datum;
 use crate::operation::Operation;
+pub use crate::verdict::conflicts::Conflicts;
 
 /// Timestamps in milliseconds are common, and equal ones are a tie.
 const CLOCK_RESOLUTION_NANOS: u64 = 1_000_000;
-
-/// How a store chooses between two updates of a register, one of which began after the other was
-/// acknowledged.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Conflicts {
-    /// The later one wins.
-    #[default]
-    RealTime,
-    /// The later one wins, unless a clock was skewed.
-    WallClock,
-    /// The later one wins if its node had accepted the earlier one, or had returned it to a client.
-    LogicalClock,
-    /// The later one wins if its client had written or read the earlier one through the same node.
-    Session,
-}
 
 impl Conflicts {
     /// The names in suites and on the command line.

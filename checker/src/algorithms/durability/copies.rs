@@ -56,7 +56,7 @@ impl<'h> Copies<'h> {
     /// Returns why copies of the key may be missing here, or `None` if all are known. Once
     /// `promised` replicas have answered, a silent node cannot be another one. Without a promised
     /// number, or with 0, it may be.
-    pub(crate) fn lack(&self, promised: Option<usize>) -> Option<Undecided> {
+    pub(crate) fn lack(&self, key: &Key<'_>, promised: Option<usize>) -> Option<Undecided> {
         if !self.were_asked() && self.disowned > 0 {
             return Some(Reason::ReplicaCount.because("every node said that it is no replica"));
         }
@@ -82,9 +82,14 @@ impl<'h> Copies<'h> {
             Some(error) => format!(", {} failed: {error}", nodes.join(" ")),
             None => format!(", {} did not answer", nodes.join(" ")),
         });
-        Some(Reason::UnansweredFinalReads.because(format!(
-            "{answered}{wanted} replicas were read{}",
-            failures.collect::<String>()
-        )))
+        let is_of_key = !self.failed.is_empty()
+            && self.failed.iter().all(|it| key.rounds().is_partly_readable(it.node()));
+        let reason = if is_of_key { Reason::UnreadableKeys } else { Reason::UnansweredFinalReads };
+        let failures: String = failures.collect();
+        let why = reason.because(format!("{answered}{wanted} replicas were read{failures}"));
+        Some(match &self.failed[..] {
+            [only] if !only.node().is_empty() => why.on(only.node()),
+            _ => why,
+        })
     }
 }

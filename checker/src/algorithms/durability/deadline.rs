@@ -135,11 +135,15 @@ impl<'h> Decision<'h> {
 
     /// Returns the result for a key on which `decisions` show no violation. The first of them needs
     /// answers from this many `replicas`.
-    pub(crate) fn without_violation(decisions: &[Self], replicas: Option<usize>) -> KeyResult {
+    pub(crate) fn without_violation(
+        key: &Key<'_>,
+        decisions: &[Self],
+        replicas: Option<usize>,
+    ) -> KeyResult {
         if decisions.iter().any(Decision::is_pending) {
             return Decision::not_due();
         }
-        decisions[0].copies.lack(replicas).map_or(KeyResult::Kept, KeyResult::Open)
+        decisions[0].copies.lack(key, replicas).map_or(KeyResult::Kept, KeyResult::Open)
     }
 
     pub(crate) fn not_due() -> KeyResult {

@@ -36,7 +36,9 @@ impl Property {
             _ => Vec::new(),
         };
         match self {
-            Property::Linearizability => Some(terms.linearizability(all()).certificate(history)),
+            Property::Linearizability => {
+                Some(terms.linearizability(all()).certificate(&history.with_final_client_reads()))
+            }
             Property::Sequential => {
                 Some(Sequential::new(all()).within(terms.budget.clone()).certificate(history))
             }

@@ -16,7 +16,7 @@ use hashbrown::{HashMap, HashSet};
 
 use crate::canonical;
 use crate::event::Function;
-use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding, Needs, Verdict};
 use crate::histories::prose::{count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -209,7 +209,7 @@ fn explaining_values(
     of: &OfKey,
     anomaly: &Anomaly,
 ) -> Option<HashSet<Datum>> {
-    if !checker.checks_linearizability() || anomaly.witness.len() > GUESSES_MOST {
+    if checker.name() != super::linearizability::NAME || anomaly.witness.len() > GUESSES_MOST {
         return None;
     }
     let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
@@ -318,20 +318,8 @@ impl Checker for UnknownInitial {
         self.0.name()
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        self.0.awaited_data()
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        self.0.is_missing_data(finding)
-    }
-
-    fn needs_all_replicas(&self) -> bool {
-        self.0.needs_all_replicas()
-    }
-
-    fn checks_activity(&self) -> bool {
-        self.0.checks_activity()
+    fn needs(&self) -> Needs {
+        self.0.needs()
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -24,7 +24,7 @@ use hashbrown::HashMap;
 
 use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Key, Origins, Overwrites, RequiredWrites, Role, Usage};
-use crate::finding::{Anomaly, Checker, Finding};
+use crate::finding::{Anomaly, Checker, Finding, Needs};
 use crate::histories::prose::{LabelledOperations, count, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -50,7 +50,12 @@ impl Checker for StaleReads {
         "stale-reads"
     }
 
+    fn needs(&self) -> Needs {
+        Needs { ordinary_reads: true, ..Needs::default() }
+    }
+
     fn check(&self, history: &History) -> Finding {
+        let history = &*history.with_final_client_reads();
         let (mut judged, mut stale, mut reads) = (Vec::new(), Vec::new(), 0);
         for key in Key::all(history, &self.keyspace) {
             let clients = key.acts().filter(Act::is_coordinated);

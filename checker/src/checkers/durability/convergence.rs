@@ -16,13 +16,12 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Act, Agreement, Copies, Decision, Equality, Key, agree, obligations,
 };
-use crate::finding::{Anomaly, Checker, Finding, Verdict};
+use crate::finding::{Anomaly, Checker, Finding, Needs, ReplicaReads, Verdict};
 use crate::histories::prose::{LabelledOperations, enumerate, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::notes::RoundKind;
 use crate::operation::Operation;
-use crate::verdict::obligation::Obligation;
+use crate::verdict::obligation::{Obligation, Requirement};
 use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 
@@ -60,7 +59,7 @@ impl Convergence {
             return Decision::not_due();
         }
         let copies = &decision.copies;
-        match (divergence(copies, key.was_deleted()), copies.lack(self.replicas)) {
+        match (divergence(copies, key.was_deleted()), copies.lack(key, self.replicas)) {
             (Some(_), _) if are_disturbed(&copies.held, key) => KeyResult::Open(
                 Reason::NoFinalRead
                     .because("its copies differ, but it was updated while they were read"),
@@ -80,15 +79,12 @@ impl Checker for Convergence {
         "convergence"
     }
 
-    fn needs_all_replicas(&self) -> bool {
-        true
-    }
-
-    fn obligations(&self, history: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
-        (kind == RoundKind::Local).then(|| {
-            let keys = Key::all(history, &self.keyspace);
-            obligations(&keys, |key| Equality::ValuesAndVersions.decide(key))
-        })
+    fn needs(&self) -> Needs {
+        Needs {
+            replicas: ReplicaReads::AllLocal,
+            obligations: Some(Requirement::EqualCopies.in_keyspace(&self.keyspace)),
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {
@@ -120,6 +116,11 @@ impl Checker for Convergence {
         }
         finding
     }
+}
+
+/// Returns the obligation of each key that local reads have compared.
+pub(super) fn evaluate(history: &History, keyspace: &Keyspace) -> Vec<Obligation> {
+    obligations(&Key::all(history, keyspace), |key| Equality::ValuesAndVersions.decide(key))
 }
 
 fn is_inferred(copy: &Act<'_>) -> bool {

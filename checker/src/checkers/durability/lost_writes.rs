@@ -24,11 +24,11 @@ use crate::algorithms::durability::{
     Act, Classes, Conflicts, Copies, Decision, Elements, Fates, Held, Key, Observation, Origins,
     RequiredWrites, Usage, decide_superseded, lost_write, obligations,
 };
-use crate::finding::{Anomaly, AwaitedData, Checker, Finding};
+use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Needs, ReplicaReads};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
-use crate::verdict::obligation::{Obligation, Status};
+use crate::verdict::obligation::{Obligation, Requirement, Status};
 use crate::verdict::reason::Undecided;
 use crate::verdict::tally::{KeyResult, Tally};
 
@@ -77,30 +77,14 @@ impl Checker for LostWrites {
         "lost-writes"
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        Some(AwaitedData::Writes)
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(crate::AnomalyKind::LostAcknowledgedWrite)
-    }
-
-    fn needs_all_replicas(&self) -> bool {
-        true
-    }
-
-    fn obligations(&self, history: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
-        matches!(kind, RoundKind::Local | RoundKind::Ordinary).then(|| {
-            let keys = Key::resolving(history, &self.keyspace, self.conflicts);
-            let mut all = obligations(&keys, |key| {
-                let updates = Updates::of(key).ok()?;
-                Decision::of_replies(key, kind, |read| updates.are_missed_by(read))
-            });
-            if kind == RoundKind::Ordinary {
-                all.extend(obligations(&keys, |key| Some(Updates::of(key).ok()?.superseded()?.0)));
-            }
-            all
-        })
+    fn needs(&self) -> Needs {
+        Needs {
+            awaited_data: Some(AwaitedData::Writes),
+            missing_as: Some(crate::AnomalyKind::LostAcknowledgedWrite),
+            replicas: ReplicaReads::All,
+            obligations: Some(Requirement::Writes(self.conflicts).in_keyspace(&self.keyspace)),
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {
@@ -122,6 +106,24 @@ impl Checker for LostWrites {
         }
         finding
     }
+}
+
+/// Returns the obligation of each key that the rounds of one `kind` have read.
+pub(super) fn evaluate(
+    history: &History,
+    keyspace: &Keyspace,
+    conflicts: Conflicts,
+    kind: RoundKind,
+) -> Vec<Obligation> {
+    let keys = Key::resolving(history, keyspace, conflicts);
+    let mut all = obligations(&keys, |key| {
+        let updates = Updates::of(key).ok()?;
+        Decision::of_replies(key, kind, |read| updates.are_missed_by(read))
+    });
+    if kind == RoundKind::Ordinary {
+        all.extend(obligations(&keys, |key| Some(Updates::of(key).ok()?.superseded()?.0)));
+    }
+    all
 }
 
 /// The fates of elements of sets and of values of siblings, over all keys.
@@ -156,7 +158,7 @@ impl LostWrites {
             found.extend(anomaly);
         }
         if found.is_empty() {
-            return Decision::without_violation(&decisions, self.replicas);
+            return Decision::without_violation(key, &decisions, self.replicas);
         }
         KeyResult::Broken(if self.reports_each_replica { found } else { first_of_each_name(found) })
     }

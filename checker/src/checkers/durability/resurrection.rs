@@ -17,12 +17,12 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Act, Conflicts, Decision, Key, Removals, Return, Usage, obligations, takes_away,
 };
-use crate::finding::{Anomaly, Checker, Finding};
+use crate::finding::{Anomaly, Checker, Finding, Needs};
 use crate::histories::prose::{LabelledOperations, count, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
-use crate::verdict::obligation::Obligation;
+use crate::verdict::obligation::{Obligation, Requirement};
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// Checks that deleted values do not come back.
@@ -58,13 +58,9 @@ impl Checker for Resurrection {
         "resurrection"
     }
 
-    fn obligations(&self, history: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
-        matches!(kind, RoundKind::Local | RoundKind::Ordinary).then(|| {
-            obligations(&Key::resolving(history, &self.keyspace, self.conflicts), |key| {
-                let removals = Removals::of(key);
-                Decision::of_replies(key, kind, |read| removals.returned_to(*read).is_some())
-            })
-        })
+    fn needs(&self) -> Needs {
+        let obligations = Requirement::Removals(self.conflicts).in_keyspace(&self.keyspace);
+        Needs { obligations: Some(obligations), ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {
@@ -109,8 +105,21 @@ impl Resurrection {
             // No replica reads were promised, so the reads of clients are the only evidence.
             return KeyResult::Kept;
         }
-        Decision::without_violation(decisions, self.replicas)
+        Decision::without_violation(key, decisions, self.replicas)
     }
+}
+
+/// Returns the obligation of each key that the rounds of one `kind` have read.
+pub(super) fn evaluate(
+    history: &History,
+    keyspace: &Keyspace,
+    conflicts: Conflicts,
+    kind: RoundKind,
+) -> Vec<Obligation> {
+    obligations(&Key::resolving(history, keyspace, conflicts), |key| {
+        let removals = Removals::of(key);
+        Decision::of_replies(key, kind, |read| removals.returned_to(*read).is_some())
+    })
 }
 
 /// Returns the reads that show a removed value: those of clients, then those of replicas, each

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::event::Function;
-use crate::finding::{Checker, Finding};
+use crate::finding::{Checker, Finding, Needs};
 use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
 use crate::histories::results::has_result;
@@ -87,8 +87,8 @@ impl Checker for Activity {
         "activity"
     }
 
-    fn checks_activity(&self) -> bool {
-        true
+    fn needs(&self) -> Needs {
+        Needs { checks_activity: true, ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {

@@ -74,11 +74,11 @@ impl Availability {
 
     /// Returns whether `side` must answer or refuse requests for a key with these replicas; `None`
     /// if that is not known.
-    fn duty(&self, side: &[String], copies: &Copies<'_>) -> Option<Duty> {
+    fn duty(&self, side: &[String], key: &Key<'_>, copies: &Copies<'_>) -> Option<Duty> {
         if self.promise == Guarantee::Total {
             return Some(Duty::Answer);
         }
-        if copies.lack(self.replicas).is_some() {
+        if copies.lack(key, self.replicas).is_some() {
             return None;
         }
         let holders = copies.held.iter().map(Act::node);
@@ -117,7 +117,7 @@ impl Checker for Availability {
         for key in &keys {
             let copies = Copies::of(key);
             let asked = key.acts().map(|act| &history.operations()[act.number as usize]);
-            sides.assign(asked, |side| self.duty(side, &copies));
+            sides.assign(asked, |side| self.duty(side, key, &copies));
         }
         let mut anomalies = Vec::new();
         anomalies.extend(refusal::answered_without_majority(&sides));

@@ -19,7 +19,7 @@ use super::starvation::stalled;
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::history::History;
-use crate::notes::{CrashRecovery, CrashState, Probe, Quiesce, StarvedDeadline, Unserved};
+use crate::notes::{CrashRecovery, CrashState, Limits, Probe, Quiesce, StarvedDeadline, Unserved};
 use crate::verdict::reason::Reason;
 
 /// Checks that the cluster came to rest after the last fault, and serves clients again.
@@ -49,16 +49,20 @@ impl Checker for Recovery {
             let summary = "the cluster did not recover, but a `command` may still be in effect";
             return Finding::unknown(self.name(), &Reason::FaultIncomplete.because(summary));
         }
+        let gaps = history.notes_of::<Limits>().flat_map(|it| it.undecided);
+        let silent: Vec<_> = gaps.filter(|it| it.reason == Reason::SilentNode).collect();
         let result = match (rest, anomalies.is_empty()) {
             (None, _) => Reason::Interrupted.unknown("recovery was not observed"),
             (_, true) if history.notes_of::<Probe>().any(|it| it.error.is_some()) => {
                 Reason::NotRecovered.unknown("not every workload was served after the last fault")
             }
+            (_, true) if !silent.is_empty() => Ok("not every node answered at the end".into()),
             (_, true) => Ok("the cluster recovered after the last fault".into()),
             (_, false) => Ok("the cluster did not recover after the last fault".into()),
         };
         Finding::of(self.name(), result)
             .with_anomalies(anomalies)
+            .with_undecided(silent)
             .unless_malformed::<Quiesce>(history)
             .unless_malformed::<Probe>(history)
     }

@@ -70,6 +70,9 @@ pub struct Round {
     /// How much time the machine has taken from the nodes since the final reads began.
     #[serde(rename = "lost ms", default)]
     pub lost_ms: u64,
+    /// The nodes that clients may use, if it sends their reads. Checkers of every read then see those.
+    #[serde(rename = "client nodes", default, skip_serializing_if = "Vec::is_empty")]
+    pub client_nodes: Vec<String>,
     /// Whether it reads only some keys.
     #[serde(rename = "sample", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_sample: bool,

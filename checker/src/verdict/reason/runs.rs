@@ -87,7 +87,9 @@ macro_rules! with_runs {
         NoLocalReads "no-local-reads" {
             kind: UnmetDemand,
             meaning: "`convergence` could not read the replicas individually.",
-            remedy: "Implement `read_replica`, or check `lost-writes`.",
+            cases: "In a run this is a gap only if the suite names `convergence`, or has `isolated-reads`.",
+            remedy: "Implement `read_replica`, give the target `isolated-reads`, or take `convergence` out of \
+                `checkers` and check `lost-writes`.",
         }
         ReplicaCount "replica-count" {
             kind: Symptom,
@@ -149,13 +151,17 @@ macro_rules! with_runs {
         }
         SilentNode "silent-node" {
             kind: Symptom,
-            meaning: "A node that answered before the faults did not answer afterwards.",
-            remedy: "Read its log, or raise `timeouts.recovery`.",
+            meaning: "A node did not answer at the end of the run, not even with a refusal.",
+            cases: "Under `must-recover` it is a violation if the node had answered before, and now lets requests \
+                time out.",
+            remedy: "Read its log, or raise `timeouts.recovery`. A client must report a follower's refusal as a \
+                definite error.",
         }
         UnreadableKeys "unreadable-keys" {
             kind: Symptom,
-            meaning: "Some keys could not be read after the faults.",
-            remedy: "Follow the quoted error, or raise `timeouts.recovery`.",
+            meaning: "A node answered the final reads of some keys, and kept failing those of others.",
+            remedy: "Follow the quoted error, or raise `timeouts.recovery`. A node that is no replica of a key must \
+                answer `read_replica` with error 32.",
         }
         ResultsDiskFull "results-disk-full" {
             kind: Symptom,

@@ -27,6 +27,7 @@ mod diagnose;
 mod embedded;
 mod hosts;
 pub(crate) mod known_failures;
+mod local_reads;
 mod locate;
 mod parse;
 mod placement;

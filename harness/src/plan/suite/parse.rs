@@ -2,7 +2,7 @@
 
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
-use super::{Suite, SuiteError, ValidationError, known_failures, validate};
+use super::{Suite, SuiteError, ValidationError, known_failures, local_reads, validate};
 use crate::plan::fault::FaultOptions;
 use crate::plan::references;
 
@@ -42,6 +42,7 @@ impl Suite {
         known_failures::strip_keyspace_prefixes(&mut suite);
         validate(&suite)
             .and_then(|()| known_failures::validate(&suite))
+            .and_then(|()| local_reads::validate(&suite))
             .and_then(|()| suite.validate_election_deadline())
             .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
         suite.cluster.unset_defaults_of_target();

@@ -1,10 +1,10 @@
 //! The errors of local reads, and what follows if a client has no such reads.
 //!
 //! Ordinary reads then take their place. These can show a lost write, but not that replicas agree, so
-//! `convergence` is not checked.
+//! `convergence` is not checked. That is an unmet demand if the suite names it, and otherwise only a note.
 
 use checker::notes::Limits;
-use checker::{Budget, History, Reason};
+use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
 
 use crate::plan::Plan;
 
@@ -17,6 +17,8 @@ pub(crate) const INFERRED: &str = "INFERRED from an ordinary read";
 
 /// The version of an ordinary read that an isolated node has answered from its own copy.
 pub(crate) const ISOLATED: &str = "isolated read";
+
+const NOT_COMPARED: &str = "the replicas were not compared, because the client has no local reads";
 
 /// Returns the note that withdraws the local reads of `keyspace`, because `copies` nodes have answered for a
 /// key with fewer `replicas`. An empty answer may then come from a node that does not own the key.
@@ -32,16 +34,17 @@ pub(crate) fn unowned_answers(keyspace: &str, copies: usize, replicas: usize) ->
     }
 }
 
-/// Returns the note that the client of `keyspace` has no replica reads.
-pub(crate) fn unsupported(keyspace: &str) -> Limits {
-    let gap = format!(
-        "{keyspace}: convergence, because the client has no local reads; each `read-replica` was an ordinary read"
-    );
-    Limits {
-        no_local_reads: Some(keyspace.to_owned()),
-        not_checked: vec![gap],
-        ..Limits::default()
-    }
+/// Returns the note that the client of `keyspace` has no replica reads. `is_demanded`: the suite asks for a
+/// checker that needs them.
+pub(crate) fn unsupported(keyspace: &str, is_demanded: bool) -> Limits {
+    let gap = if is_demanded {
+        Reason::NoLocalReads.because(NOT_COMPARED).into()
+    } else {
+        Gap::scope(format!(
+            "{keyspace}: convergence, because the client has no local reads; each `read-replica` was an ordinary read"
+        ))
+    };
+    Limits { no_local_reads: Some(keyspace.to_owned()), ..Limits::from(gap) }
 }
 
 /// Returns the keyspaces whose clients have no replica reads.
@@ -49,18 +52,30 @@ pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
     history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect()
 }
 
-/// Describes a workload that has no checker left, because its only one needs replica reads.
-pub(crate) fn unchecked_workload(plan: &Plan, history: &History) -> Option<String> {
-    let unsupported = unsupported_keyspaces(history);
-    let workload = plan.suite.workloads.iter().map(|load| &load.workload).find(|workload| {
-        let checkers = workload.checkers(1, &Budget::default());
-        unsupported.iter().any(|it| it == workload.keyspace())
-            && checkers.iter().any(|it| it.name() == "convergence")
-            && checkers.iter().all(|it| it.name() == "convergence" || it.checks_activity())
-    })?;
-    Some(format!(
-        "nothing was checked in {}, because `convergence` needs local reads. Implement \
-         `read_replica` in the client, or add `lost-writes` to the workload's `checkers`",
-        workload.keyspace()
-    ))
+/// Returns an unknown finding for each workload that had to compare its replicas, and could not. One that has
+/// no other checker always had to.
+pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
+    let has_no_other = |keyspace: &str| {
+        let mut workloads = plan.suite.workloads.iter().map(|load| &load.workload);
+        workloads.find(|it| it.keyspace() == keyspace).is_some_and(|workload| {
+            let checkers = workload.checkers(1, &Budget::default());
+            let mut needs = checkers.iter().map(|it| it.needs());
+            workload.compares_replicas()
+                && needs.all(|it| it.replicas == ReplicaReads::AllLocal || it.checks_activity)
+        })
+    };
+    let finding = |Limits { no_local_reads, undecided, .. }| {
+        let keyspace = no_local_reads?;
+        let detail = if has_no_other(&keyspace) {
+            format!("nothing was checked in {keyspace}: {NOT_COMPARED}")
+        } else {
+            undecided.into_iter().find(|it| it.reason == Reason::NoLocalReads)?.detail
+        };
+        let why = Reason::NoLocalReads.because(detail);
+        Some(
+            Finding::unknown(Property::Convergence.name(), &why)
+                .in_keyspace(&keyspace.as_str().into()),
+        )
+    };
+    history.notes_of::<Limits>().filter_map(finding).collect()
 }

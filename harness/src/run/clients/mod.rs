@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use checker::{Budget, Function, History};
+use checker::{Budget, Function, History, ReplicaReads};
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupported, Workload};
 
@@ -137,7 +137,7 @@ impl Clients {
 pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
     let checkers = workload.checkers(1, &Budget::default());
     workload.operations().contains(&Function::ReadReplica)
-        && checkers.iter().any(|it| it.needs_all_replicas())
+        && checkers.iter().any(|it| it.needs().replicas != ReplicaReads::Optional)
 }
 
 /// Returns the reads and transactions that show all data of `workload`, except what needs a drain.

@@ -13,6 +13,7 @@
 pub(crate) mod crash_state;
 pub(crate) mod draws;
 pub(crate) mod service_log;
+pub(crate) mod silence;
 pub(crate) mod workload_history;
 
 use std::collections::BTreeSet;
@@ -43,11 +44,11 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
         findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
     findings.extend(recorded);
+    findings.extend(local_reads::unchecked_convergence(plan, history));
     let gaps = [
         stray_key(plan, history).map(|it| Reason::StrayKey.because(it)),
         unreached_node(plan, history).map(|it| Reason::UnreachedNode.because(it)),
         missed_clients(plan, history).map(|it| Reason::FaultWithoutEffect.because(it)),
-        local_reads::unchecked_workload(plan, history).map(|it| Reason::NoLocalReads.because(it)),
     ];
     findings.extend(gaps.iter().flatten().map(|it| Finding::unknown("activity", it)));
     findings
@@ -80,8 +81,9 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
 
 /// Returns a finding for each reason among the gaps that the run has recorded.
 fn recorded_gaps(history: &History) -> Vec<Finding> {
-    let gaps =
-        history.notes_of::<Limits>().flat_map(|it| it.undecided).sorted_by_key(|it| it.reason);
+    let gaps = history.notes_of::<Limits>().flat_map(|it| it.undecided);
+    // That one is reported as the finding of `convergence`.
+    let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|it| it.reason);
     let finding = |gaps: Vec<Undecided>| {
         let finding = Finding::new("activity", "").with_undecided(gaps);
         Finding { summary: finding.undecided.iter().map(|it| &it.detail).join("; "), ..finding }

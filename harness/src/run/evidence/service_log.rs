@@ -169,9 +169,8 @@ impl Service {
 
     /// Whether `kind` is a custom operation that the healthy server both served and refused.
     pub(crate) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
-        let has_refusals = |series: &Series| series.nodes.values().any(|it| it.refusals > 0);
         self.workload.datatype() == Datatype::Custom
-            && self.by_kind.get(kind).is_some_and(has_refusals)
+            && self.by_kind.get(kind).is_some_and(Series::has_refusals)
     }
 
     /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
@@ -221,6 +220,11 @@ impl Series {
         let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && is_reliable(name));
         let peers: BTreeSet<_> = peers.map(|(name, _)| name.as_str()).collect();
         if peers.len() > 1 { peers } else { BTreeSet::new() }
+    }
+
+    /// Whether a node refused an operation before the faults, after it had served one.
+    pub(crate) fn has_refusals(&self) -> bool {
+        self.nodes.values().any(|it| it.refusals > 0)
     }
 
     pub(crate) fn has_reached(&self, node: &str) -> bool {

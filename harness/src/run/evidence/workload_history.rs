@@ -165,7 +165,8 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     /// Describes an operation that only failed, on one key or on all, while updates succeeded again after the faults.
-    pub(crate) fn partial_outage(&self) -> Option<String> {
+    /// Also returns its first attempt.
+    pub(crate) fn partial_outage(&self) -> Option<(String, &'h Operation)> {
         let update = OperationKind::Update;
         let updates = self.after_faults(&update).skip_while(|it| !it.succeeded());
         let serving: BTreeSet<_> =
@@ -179,10 +180,9 @@ impl<'h> WorkloadHistory<'h> {
         let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
             attempts.len() >= PARTIAL_OUTAGE_MIN && !attempts.iter().any(|it| it.operation.is_ok())
         })?;
-        Some(format!(
-            "every `{f}` of {key} failed after the last fault ({})",
-            failures[0].describe()
-        ))
+        let cause = failures[0].describe();
+        let outage = format!("every `{f}` of {key} failed after the last fault ({cause})");
+        Some((outage, failures[0].operation))
     }
 }
 

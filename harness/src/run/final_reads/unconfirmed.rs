@@ -4,8 +4,6 @@ use checker::notes::Limits;
 use checker::{AwaitedData, Checker, Finding, History, Reason, Rounds};
 use itertools::Itertools as _;
 
-use super::rule::has_own_obligations;
-
 /// Makes missing data unknown if it was not due yet, for checkers that judge only the latest reads.
 pub(crate) fn withdraw_unconfirmed_losses(
     history: &History,
@@ -18,15 +16,16 @@ pub(crate) fn withdraw_unconfirmed_losses(
         latest.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
     pending.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
     for (checker, finding) in checkers.iter().zip(findings) {
+        let needs = checker.needs();
         let is_pending =
             pending.iter().any(|it| finding.keyspace.as_ref().is_none_or(|checked| checked == it))
-                && (rounds.all().is_empty() || !has_own_obligations(&**checker));
+                && (rounds.all().is_empty() || needs.obligations.is_none());
         // The last reads of clients may only have lagged.
-        let is_unread = checker.awaited_data() == Some(AwaitedData::Elements)
+        let is_unread = needs.awaited_data == Some(AwaitedData::Elements)
             && history.start_of_final_reads().is_none();
         if (is_pending || is_unread)
             && finding.verdict() == checker::Verdict::Invalid
-            && checker.is_missing_data(finding)
+            && needs.is_missing_data(finding)
         {
             let why = "data is missing, but the run ended before its last final read";
             *finding = finding.clone().into_unknown(&Reason::FinalReadsCutShort.because(why));

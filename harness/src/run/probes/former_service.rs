@@ -3,7 +3,7 @@
 //! Probes that follow unrecorded updates stay out of the history.
 
 use anyhow::Result;
-use checker::CorruptValues;
+use checker::{CorruptValues, Gap, Reason};
 use workloads::{Completion, Datatype, Invocation, OperationKind};
 
 use super::{Outcome, Probes, Refusal, Request};
@@ -11,6 +11,7 @@ use crate::cluster::tasks::try_join_all;
 use crate::plan::targets::Capability;
 use crate::run::clients::slot::Node;
 use crate::run::evidence::draws::is_call_of;
+use crate::run::evidence::service_log::Series;
 use crate::run::supervisor::probe_client::ProbeClient;
 
 /// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
@@ -56,27 +57,56 @@ impl Probes<'_, '_> {
                 requests.push(request);
             }
         }
-        if let Some(outage) = self.past.partial_outage() {
-            let gap = format!("whether all of the cluster recovered: {outage}");
-            self.run.recorder.gap(checker::Gap::scope(&gap))?;
-        }
+        self.probe_partial_outage().await?;
         let suite = &self.run.plan.suite;
-        if suite.cluster.supports(Capability::ReplicaReads) {
+        let serves_everywhere = suite.cluster.supports(Capability::ReplicaReads);
+        self.probe_silent_nodes(&requests, |this, node, request| {
+            serves_everywhere
+                && this.is_worth_asking(node, request)
+                && this.must_serve(node, request)
+        })
+        .await?;
+        if serves_everywhere {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
             let gap = "whether every node serves clients again: only the primary does";
-            self.run.recorder.gap(checker::Gap::scope(gap))
+            self.run.recorder.gap(Gap::scope(gap))
         } else {
             Ok(())
         }
     }
 
+    /// Repeats an update that has only failed since the faults, although others succeeded.
+    async fn probe_partial_outage(&mut self) -> Result<()> {
+        let Some((outage, failed)) = self.past.partial_outage() else { return Ok(()) };
+        let function = OperationKind::Named(failed.f.name().to_owned());
+        if self.service.by_kind.get(&function).is_some_and(Series::has_refusals) {
+            let gap = format!("whether all of the cluster recovered: {outage}, as some did before");
+            return self.run.recorder.gap(Gap::scope(gap));
+        }
+        let (f, key) = (failed.f.clone(), failed.key.clone().unwrap_or_default());
+        let update = self.workload.restore(Invocation { f, key, value: failed.argument.clone() });
+        let mut retries = self.timer.retries(self.supervisor);
+        loop {
+            for node in &self.nodes {
+                let sent = self.supervisor.cluster.supervising(self.client.send(node, &update));
+                if let Completion::Ok(..) = sent.await?? {
+                    return Ok(());
+                }
+            }
+            if !retries.may_retry(self.supervisor, &outage).await? {
+                return self.run.recorder.gap(Reason::NotRecovered.because(outage));
+            }
+        }
+    }
+
     /// Records an outage if a node that must serve keeps refusing one of `requests`.
     async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
-        let members = self.supervisor.members();
+        let mut members = self.supervisor.members();
         if members.len() == 1 {
             return Ok(());
         }
+        members.retain(|(name, _)| !self.silent.contains(name));
         let served = self.read_side_by_side(&members, requests).await?;
         for (node @ (name, _), served) in members.iter().zip(served) {
             let node = std::slice::from_ref(node);
@@ -99,7 +129,7 @@ impl Probes<'_, '_> {
                 }
                 if let Some(error) = refusal.error.as_ref().filter(|_| !must_serve) {
                     may_be_follower = true;
-                    self.run.recorder.gap(checker::Gap::scope(format!(
+                    self.run.recorder.gap(Gap::scope(format!(
                         "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
                     )))?;
                 } else if (refusal.error.is_some() || matches!(request, Request::Function(_)))

@@ -6,9 +6,11 @@
 //! completed nothing like it since the last fault.
 
 mod former_service;
+mod silent_nodes;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Probe, Unserved};
@@ -53,6 +55,10 @@ struct Probes<'a, 'r> {
     others: Vec<Node>,
     /// The nodes whose last probe of a function followed other updates.
     prepared: BTreeSet<String>,
+    /// The nodes that the probes of any workload have found silent.
+    silent: &'a mut BTreeSet<String>,
+    /// That of the workload's clients.
+    timeout: Duration,
 }
 
 /// What a probe sends.
@@ -102,6 +108,7 @@ pub(crate) async fn probe_service(
 ) -> Result<()> {
     let run @ RunContext { plan, .. } = supervisor.run;
     let history = &run.recorder.history()?;
+    let mut silent = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
         // The leader may have moved away from the nodes that the clients are pinned to.
@@ -119,14 +126,13 @@ pub(crate) async fn probe_service(
         }
         // Without faults there is nothing to recover from, so any success is evidence.
         let is_served = |kind| past.was_served_after_faults(kind);
-        if !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served) {
-            continue;
-        }
+        let has_evidence =
+            !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served);
         let draws = Draws::new(plan, index, generator);
         let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
         let service = run.service.of(&*workload);
         let prepared = BTreeSet::new();
-        Probes {
+        let mut probes = Probes {
             run,
             supervisor,
             timer,
@@ -139,20 +145,34 @@ pub(crate) async fn probe_service(
             nodes,
             others,
             prepared,
+            silent: &mut silent,
+            timeout: plan.suite.workloads[index].timeout,
+        };
+        let (reads, kinds) = (probes.earlier_reads(), probed_after_faults(&kinds));
+        if has_evidence {
+            probes.probe_silent_nodes(&requests(&reads, &kinds), |_, _, _| false).await?;
+        } else {
+            probes.probe_all(&reads, &kinds).await?;
         }
-        .probe_all(&kinds)
-        .await?;
     }
     supervisor.record_crashes()
 }
 
+/// Returns what single nodes are asked for: `reads`, and then new operations of the other `kinds`.
+fn requests<'a>(reads: &'a [Invocation], kinds: &'a [OperationKind]) -> Vec<Request<'a>> {
+    let is_drawn = |kind: &&OperationKind| {
+        !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
+    };
+    let drawn = kinds.iter().filter(is_drawn).map(Request::Draw);
+    reads.iter().map(Request::Repeat).chain(drawn).collect()
+}
+
 impl Probes<'_, '_> {
     /// Probes until something is not served.
-    async fn probe_all(&mut self, kinds: &BTreeSet<OperationKind>) -> Result<()> {
-        let (reads, kinds) = (self.earlier_reads(), probed_after_faults(kinds));
+    async fn probe_all(&mut self, reads: &[Invocation], kinds: &[OperationKind]) -> Result<()> {
         let has_read = self.past.was_served_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
-        for read in &reads {
+        for read in reads {
             if !self.probe(Request::Repeat(read)).await? {
                 return Ok(());
             }
@@ -165,7 +185,7 @@ impl Probes<'_, '_> {
         {
             return Ok(());
         }
-        self.read_through_unused_nodes(&reads).await?;
+        self.read_through_unused_nodes(reads).await?;
         // A test command checks for itself, and may not follow a destructive `finally_`.
         let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
         let may_run =
@@ -178,12 +198,7 @@ impl Probes<'_, '_> {
                 return Ok(());
             }
         }
-        let is_drawn = |kind: &&OperationKind| {
-            !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
-        };
-        let drawn = kinds.iter().filter(is_drawn).map(Request::Draw);
-        let requests = reads.iter().map(Request::Repeat).chain(drawn).collect_vec();
-        self.probe_former_service(&requests).await
+        self.probe_former_service(&requests(reads, kinds)).await
     }
 
     /// A script's history must stay minimal, and its probes repeat values that it has written.

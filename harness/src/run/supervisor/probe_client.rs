@@ -12,6 +12,7 @@ use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
 use crate::run::clients::slot::Node;
 use crate::run::clients::worker::{complete, invoked};
+use crate::run::evidence::silence::Failure;
 use crate::run::history::recorder::Recorder;
 use crate::run::supervisor::context::RunContext;
 use crate::run::supervisor::recovery_timer::RecoveryTimer;
@@ -25,6 +26,8 @@ pub(crate) struct ProbeClient {
     timeout_max: Duration,
     /// The latency of the last successful operation.
     pub(crate) latency: Duration,
+    /// How the last operation has failed, if it has.
+    pub(crate) failure: Failure,
     recorder: Recorder,
     /// Whether operations enter the history. A corrupt value is reported in any case.
     pub(crate) is_recording: bool,
@@ -48,6 +51,7 @@ impl ProbeClient {
             timeout: timeouts.fold(run.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
             latency: Duration::ZERO,
+            failure: Failure::Refused,
             recorder: run.recorder.clone(),
             is_recording: false,
         }
@@ -73,17 +77,20 @@ impl ProbeClient {
         (name, address): &Node,
         invocation: &Invocation,
     ) -> Result<Completion> {
+        let start = Instant::now();
         let mut client = match self.connections.remove(name) {
             Some(client) => client,
             None => match self.connector.connect(*address, self.timeout).await {
                 Ok(client) => client,
                 Err(error) => {
                     BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
+                    self.failure = self.classify(start, false);
                     return Ok(Completion::Fail(error.to_string()));
                 }
             },
         };
         if client.is_read_only() && !invocation.is_read_only() {
+            self.failure = Failure::Refused;
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
@@ -92,6 +99,7 @@ impl ProbeClient {
         recorder.iter().try_for_each(|it| it.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
+        self.failure = self.classify(start, client.is_usable() || client.is_elsewhere());
         complete(&mut event, completion.clone());
         recorder.iter().try_for_each(|it| it.record(&mut event))?;
         let corruption = event.error.filter(|it| it.starts_with(CorruptValues::ERROR_PREFIX));
@@ -110,5 +118,14 @@ impl ProbeClient {
             self.connections.insert(name.clone(), client);
         }
         Ok(completion)
+    }
+
+    /// A client may report its own timeout as a definite error, so the time decides first.
+    fn classify(&self, start: Instant, has_reply: bool) -> Failure {
+        match has_reply {
+            _ if start.elapsed() >= self.timeout => Failure::TimedOut,
+            true => Failure::Refused,
+            false => Failure::Lost,
+        }
     }
 }

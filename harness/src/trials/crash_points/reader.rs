@@ -44,7 +44,7 @@ impl Server {
             self.session.loads.iter().flat_map(|it| it.workload.checkers(1, &Budget::default()));
         Ok(checkers.any(|checker| {
             let finding = checker.check(&history);
-            finding.verdict() == Verdict::Invalid && !checker.is_missing_data(&finding)
+            finding.verdict() == Verdict::Invalid && !checker.needs().is_missing_data(&finding)
         }))
     }
 }

@@ -11,6 +11,7 @@ refuses to overwrite a register. With `hides`, the first dequeue finds the queue
 does not support `read_replica`. With `corrupts`, the first write after a `read_replica` gets junk.
 With `starves`, it has after a restart so many busy processes on one CPU that each mostly waits.
 With `stumbles`, it refuses the first eight writes after a `read_replica`.
+With `hangs`, it answers nothing after a restart.
 With `lags`, reads show an update only three seconds after it.
 """
 
@@ -100,6 +101,8 @@ def serve(request):
 class Connection(socketserver.StreamRequestHandler):
     def handle(self):
         for line in self.rfile:
+            if "hangs" in habits and life == "later":
+                threading.Event().wait()
             with mutex:
                 self.wfile.write(json.dumps(serve(json.loads(line))).encode() + b"\n")
 

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use checker::{
-    AwaitedData, Budget, Checker, Finding, Function, History, Property, Terms, Value, Verdict,
+    AwaitedData, Budget, Checker, Finding, Function, History, Needs, Property, Terms, Value,
+    Verdict,
 };
 use harness::plan::Plan;
 use harness::plan::suite::Suite;
@@ -73,8 +74,8 @@ impl Checker for Mailbox {
         "assertions"
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        self.awaits.then_some(AwaitedData::Messages)
+    fn needs(&self) -> Needs {
+        Needs { awaited_data: self.awaits.then_some(AwaitedData::Messages), ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {

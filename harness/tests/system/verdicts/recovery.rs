@@ -76,6 +76,30 @@ fn a_node_that_served_beside_another_must_recover() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_follower_may_refuse_but_must_answer() {
+    let follower = "later:read|write:{{ 0 if number == 1 else 'inf' }}";
+    let suite = |habit| {
+        let habits = [&follower.replace("later", "first"), follower, "no-local-reads", habit];
+        let mut suite = suite("register", &habits);
+        suite["cluster"]["nodes"] = json!(2);
+        suite["workloads"][0]["clients"] = json!(3);
+        suite["workloads"][0]["placement"] = json!("per-node");
+        suite["workloads"][0]["timeout"] = json!("1s");
+        suite["faults"][0]["kill"]["nodes"] = json!(["n2"]);
+        suite["timeouts"] = json!({"recovery": "3s"});
+        suite
+    };
+    run(&suite("answers"), 0);
+    let mut hung = suite("hangs");
+    assert_has(&run(&hung, 2), "n2 answered earlier in the run, but answered no read at the end");
+    hung["waive"] = json!([{"gap": "silent-node", "nodes": ["n2"], "reason": "a standby"}]);
+    run(&hung, 0);
+    hung["must-recover"] = json!(true);
+    assert_has(&run(&hung, 1), "every read through n2 failed");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_few_failed_probes_of_a_cluster_that_has_served_are_no_outage() {
     let mut suite = suite("register", &["stumbles"]);
     suite["faults"] = json!([{"pause": {"at": "0s", "lasting": "100ms"}}]);
@@ -110,8 +134,11 @@ fn without_local_reads_convergence_is_not_checked_but_a_loss_is_found() {
 
 #[test]
 #[ignore = "slow tier"]
-fn without_local_reads_a_workload_that_checks_only_convergence_is_unknown() {
+fn without_local_reads_a_workload_that_names_convergence_is_unknown() {
     let mut suite = suite("register", &["no-local-reads"]);
+    let checkers = json!({"checkers": ["lost-writes", "convergence"]});
+    suite["workloads"][0]["workload"]["register"] = checkers;
+    assert_has(&run(&suite, 2), "gap: no-local-reads");
     suite["workloads"][0]["workload"]["register"] = json!({"checkers": ["convergence"]});
     assert_has(&run(&suite, 2), "nothing was checked in register");
 }

@@ -24,7 +24,7 @@ use rayon::prelude::*;
 use self::key::{Key, Ruling};
 use self::way::how;
 use crate::event::Function;
-use crate::finding::{Checker, Finding};
+use crate::finding::{Checker, Finding, Needs};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger, OfKey};
@@ -35,6 +35,8 @@ use crate::model::{
 use crate::search::Budget;
 use crate::verdict::reason::Reason;
 use crate::verdict::tally::Tally;
+
+pub(super) const NAME: &str = "linearizability";
 
 /// Checks that every key is linearizable.
 pub struct Linearizability {
@@ -173,14 +175,15 @@ impl Linearizability {
 
 impl Checker for Linearizability {
     fn name(&self) -> &'static str {
-        "linearizability"
+        NAME
     }
 
-    fn checks_linearizability(&self) -> bool {
-        true
+    fn needs(&self) -> Needs {
+        Needs { ordinary_reads: true, ..Needs::default() }
     }
 
     fn check(&self, history: &History) -> Finding {
+        let history = &*history.with_final_client_reads();
         let ledger = history.ledger();
         let keys = self.keys(ledger);
         // The parallel iterator is indexed, so results keep the order of the keys.

@@ -9,9 +9,6 @@ use crate::histories::prose::LabelledOperations;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::Status;
 
-/// The rounds that read a set as clients do.
-pub(super) const KINDS: [RoundKind; 2] = [RoundKind::Ordinary, RoundKind::Transactions];
-
 /// Applies the rule to the rounds of one `kind`, and explains a violation.
 pub(super) fn decide<'h>(
     key: &Key<'h>,

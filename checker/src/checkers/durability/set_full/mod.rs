@@ -28,14 +28,17 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::{
     Decision, Element, Elements, Fate, Key, Origins, Usage, obligations,
 };
-use crate::finding::{Anomaly, AwaitedData, Checker, Finding};
+use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Needs};
 use crate::histories::prose::{LabelledOperations, began, count, grouped, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
-use crate::verdict::obligation::{Obligation, Status};
+use crate::verdict::obligation::{Obligation, Requirement, Status};
 use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
+
+/// The rounds that read a set as clients do.
+pub(super) const ROUND_KINDS: [RoundKind; 2] = [RoundKind::Ordinary, RoundKind::Transactions];
 
 const LOST: &str = AnomalyKind::LostElement.name();
 
@@ -70,26 +73,20 @@ impl Checker for SetFull {
         "set"
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        Some(AwaitedData::Elements)
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(AnomalyKind::LostElement)
-    }
-
-    fn obligations(&self, history: &History, kind: RoundKind) -> Option<Vec<Obligation>> {
-        final_reads::KINDS.contains(&kind).then(|| {
-            obligations(&self.keys(history), |key| {
-                Some(final_reads::decide(key, &Elements::of(key), kind)?.0)
-            })
-        })
+    fn needs(&self) -> Needs {
+        let requirement = Requirement::Elements { is_inserted: self.is_inserted };
+        Needs {
+            awaited_data: Some(AwaitedData::Elements),
+            missing_as: Some(AnomalyKind::LostElement),
+            obligations: Some(requirement.in_keyspace(&self.keyspace)),
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {
         let mut sum = Sum::default();
         let mut judged = Vec::new();
-        for key in self.keys(history) {
+        for key in sets(history, &self.keyspace, self.is_inserted) {
             let elements = Elements::of(&key);
             if elements.len() > 0 {
                 let judgement = self.judge(&key, &elements, &mut sum);
@@ -106,15 +103,27 @@ impl Checker for SetFull {
     }
 }
 
-impl SetFull {
-    fn keys<'h>(&self, history: &'h History) -> Vec<Key<'h>> {
-        let mut keys = Key::all(history, &self.keyspace);
-        for key in &mut keys {
-            key.is_inserted = self.is_inserted;
-        }
-        keys
-    }
+/// Returns the obligation of each set that the rounds of one `kind` have read.
+pub(super) fn evaluate(
+    history: &History,
+    keyspace: &Keyspace,
+    is_inserted: bool,
+    kind: RoundKind,
+) -> Vec<Obligation> {
+    obligations(&sets(history, keyspace, is_inserted), |key| {
+        Some(final_reads::decide(key, &Elements::of(key), kind)?.0)
+    })
+}
 
+fn sets<'h>(history: &'h History, keyspace: &Keyspace, is_inserted: bool) -> Vec<Key<'h>> {
+    let mut keys = Key::all(history, keyspace);
+    for key in &mut keys {
+        key.is_inserted = is_inserted;
+    }
+    keys
+}
+
+impl SetFull {
     fn judge<'h>(&self, key: &Key<'h>, elements: &Elements<'_, 'h>, sum: &mut Sum) -> KeyResult {
         if Usage::of(key) != Usage::Set {
             return KeyResult::Open(
@@ -126,8 +135,7 @@ impl SetFull {
         }
         let mut worst = Worst::default();
         elements.iter().for_each(|element| worst.see(&element));
-        let decided =
-            final_reads::KINDS.iter().find_map(|it| final_reads::decide(key, elements, *it));
+        let decided = ROUND_KINDS.iter().find_map(|it| final_reads::decide(key, elements, *it));
         // In a run, only the final reads tell a lost element from a late one.
         let seems_lost = worst.lost.take_if(|_| !key.rounds().all().is_empty()).is_some();
         let (status, loss) =

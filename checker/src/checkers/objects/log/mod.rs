@@ -23,7 +23,7 @@ use super::frontier::Mark;
 use super::values::show;
 use super::{Decided, Report};
 use crate::AnomalyKind;
-use crate::finding::{AwaitedData, Checker, Finding, Verdict};
+use crate::finding::{AwaitedData, Checker, Finding, Needs, Verdict};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -39,12 +39,12 @@ impl Checker for Log {
         "log"
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        Some(AwaitedData::Records)
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(crate::AnomalyKind::LostRecord)
+    fn needs(&self) -> Needs {
+        Needs {
+            awaited_data: Some(AwaitedData::Records),
+            missing_as: Some(crate::AnomalyKind::LostRecord),
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {

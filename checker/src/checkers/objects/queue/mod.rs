@@ -14,7 +14,7 @@ use super::values::show;
 use super::{Decided, PerKey, Report};
 use crate::AnomalyKind;
 use crate::event::Function;
-use crate::finding::{AwaitedData, Checker, Finding};
+use crate::finding::{AwaitedData, Checker, Finding, Needs};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::ledger::Entry;
@@ -30,12 +30,12 @@ impl Checker for Drained {
         self.0.name()
     }
 
-    fn awaited_data(&self) -> Option<AwaitedData> {
-        Some(AwaitedData::Messages)
-    }
-
-    fn is_missing_data(&self, finding: &Finding) -> bool {
-        finding.has_only(AnomalyKind::LostElement)
+    fn needs(&self) -> Needs {
+        Needs {
+            awaited_data: Some(AwaitedData::Messages),
+            missing_as: Some(AnomalyKind::LostElement),
+            ..Needs::default()
+        }
     }
 
     fn check(&self, history: &History) -> Finding {

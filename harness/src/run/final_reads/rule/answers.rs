@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::notes::{Comparison, RoundKind};
-use checker::{AwaitedData, Operation, RecordedRound, Value};
+use checker::{AwaitedData, Operation, Reason, RecordedRound, Undecided, Value};
+use itertools::Itertools as _;
 use workloads::Invocation;
 
 use super::differences::differences;
@@ -19,9 +20,10 @@ pub(super) struct Answers<'a> {
     /// When its last read ended.
     pub(super) ended: u64,
     pub(super) keys: BTreeSet<String>,
-    /// The nodes that were asked, and answered nothing, each with an error of its own.
+    /// The nodes that were asked, and answered nothing, each with an error of its own. After a sample, they
+    /// must have been silent before too, because it has just the keys that have failed.
     pub(super) silent: BTreeMap<String, String>,
-    /// One for each read that lacks an answer that it needs.
+    /// One for each missing answer that it needs.
     pub(super) gaps: Vec<Gap>,
     /// Whether a node that it needs is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
@@ -49,12 +51,19 @@ enum Quorum<'a> {
     Nobody,
     /// This many replicas. With 0, every node that does not disown the key.
     Replicas(usize),
+    /// This many replicas, unless the missing ones answer no read at all.
+    Responding(usize),
     /// Each of these nodes, and at least one.
     Nodes(&'a [String]),
 }
 
 impl<'a> Answers<'a> {
-    pub(super) fn of(cx: &Context<'_>, subject: &Subject, round: &'a RecordedRound) -> Answers<'a> {
+    pub(super) fn of(
+        cx: &Context<'_>,
+        subject: &Subject,
+        round: &'a RecordedRound,
+        previous: Option<&Answers<'_>>,
+    ) -> Answers<'a> {
         let kind = round.note.reads;
         let quorum = Quorum::of(cx, subject, kind);
         let operations = round.operations(cx.history);
@@ -71,13 +80,17 @@ impl<'a> Answers<'a> {
         for answer in operations.iter().filter(|it| is_answered(it)) {
             silent.remove(node(answer));
         }
-        let gaps: Vec<_> = reads.values().filter_map(|it| quorum.first_missing(it)).collect();
+        if let Some(previous) = previous.filter(|_| round.note.is_sample) {
+            silent.retain(|node, _| previous.silent.contains_key(*node));
+        }
+        let is_silent = |read: &Operation| silent.contains_key(node(read));
+        let gaps: Vec<_> = reads.values().flat_map(|it| quorum.missing(it, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
             // A node that has served before may hold the missing messages.
             let past = WorkloadHistory::new(&*subject.workload, cx.history);
             silent.keys().any(|it| past.was_served_by(it))
         } else {
-            gaps.iter().any(|it| silent.contains_key(node(it)))
+            gaps.iter().any(|it| is_silent(it))
         };
         let copies = reads.values().map(|nodes| nodes.values().filter(|it| it.is_ok()).count());
         let comparison = (kind == RoundKind::Transactions && cx.compares()).then(|| {
@@ -98,6 +111,20 @@ impl<'a> Answers<'a> {
         };
         answers.add_comparison(&quorum);
         answers
+    }
+
+    /// Returns why each node with missing answers keeps the run from being valid.
+    pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
+        self.gaps.iter().unique_by(|it| &it.node).map(|Gap { node, key, error, .. }| {
+            let others = self.gaps.iter().filter(|it| it.node == *node).count() - 1;
+            let (reason, keys) = match others {
+                _ if self.silent.contains_key(node) => (Reason::UnansweredFinalReads, key.clone()),
+                0 => (Reason::UnreadableKeys, key.clone()),
+                _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
+            };
+            let detail = format!("the final reads of {keys} through {node} kept failing ({error})");
+            reason.because(detail).on(node)
+        })
     }
 
     fn add_comparison(&mut self, quorum: &Quorum<'_>) {
@@ -124,15 +151,19 @@ impl<'a> Quorum<'a> {
         let is_awaited = subject.has_obligations(kind) || subject.awaiting(kind).next().is_some();
         let is_only_view =
             kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(subject.keyspace());
+        let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);
         match kind {
             RoundKind::Local if cx.isolated_reads.is_some() => Quorum::Replicas(0),
             RoundKind::Local if subject.needs_all_replicas => Quorum::Replicas(subject.replicas),
+            RoundKind::Local if cx.expects_recovery() && !cx.is_crash_state() => {
+                Quorum::Responding(subject.replicas)
+            }
             RoundKind::Local if subject.has_ordinary_reads => Quorum::Nobody,
             _ if cx.is_crash_state() => Quorum::Nodes(&[]),
             RoundKind::Local => Quorum::Nobody,
             // Any node may deliver a message, and the checkers know whether one has.
             RoundKind::Drain if subject.awaits(AwaitedData::Messages) => Quorum::Nobody,
-            _ if cx.expects_recovery() && (is_awaited || kind == RoundKind::Comparison) => {
+            _ if cx.expects_recovery() && (is_awaited || has_transactions) => {
                 Quorum::Nodes(subject.peers(&cx.facts))
             }
             _ if is_only_view && is_awaited => Quorum::Nodes(&[]),
@@ -140,17 +171,30 @@ impl<'a> Quorum<'a> {
         }
     }
 
-    /// Returns a failed read without which the answers of the nodes are too few.
-    fn first_missing<'o>(&self, reads: &BTreeMap<&str, &'o Operation>) -> Option<&'o Operation> {
+    /// Returns the failed reads without which the answers of the nodes are too few.
+    fn missing<'o>(
+        &self,
+        reads: &BTreeMap<&str, &'o Operation>,
+        is_silent: impl Fn(&Operation) -> bool,
+    ) -> Vec<&'o Operation> {
         let answers = reads.values().filter(|it| it.is_ok()).count();
-        let mut failures = reads.values().copied().filter(|it| !is_answered(it));
-        match self {
-            Quorum::Nobody => None,
-            Quorum::Replicas(count) => failures.next().filter(|_| *count == 0 || answers < *count),
-            Quorum::Nodes(nodes) => {
-                let needed = failures.clone().find(|it| nodes.iter().any(|name| name == node(it)));
-                needed.or(failures.next().filter(|_| answers == 0))
+        let failures = reads.values().copied().filter(|it| !is_answered(it));
+        let are_too_few = |count: usize| count == 0 || answers < count;
+        match *self {
+            Quorum::Replicas(count) if are_too_few(count) => failures.collect(),
+            Quorum::Responding(count) if are_too_few(count) => {
+                failures.filter(|it| !is_silent(it)).collect()
             }
+            Quorum::Nodes(nodes) => {
+                let (needed, others): (Vec<_>, Vec<_>) =
+                    failures.partition(|it| nodes.iter().any(|name| name == node(it)));
+                if needed.is_empty() && answers == 0 {
+                    // The error of a node that serves other keys says more than a follower's.
+                    return Vec::from_iter(others.into_iter().min_by_key(|it| is_silent(it)));
+                }
+                needed
+            }
+            Quorum::Nobody | Quorum::Replicas(_) | Quorum::Responding(_) => Vec::new(),
         }
     }
 }
@@ -163,11 +207,6 @@ impl Gap {
             key: read.key.clone().unwrap_or_default(),
             error: read.error.clone().unwrap_or_else(|| NO_REPLY.to_owned()),
         }
-    }
-
-    pub(super) fn describe(&self) -> String {
-        let Gap { node, key, error, .. } = self;
-        format!("the final reads of {key} through {node} kept failing ({error})")
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use checker::notes::{RoundKind, TargetState};
-use checker::{Checker, Convergence, Obligation, Reason, Status, Verdict};
+use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
 
 use super::answers::Answers;
 use super::differences::excused_until;
@@ -31,8 +31,7 @@ impl Misses {
         let note = &last.round.note;
         let mut misses = Misses::default();
         let of_checker = |it| undecided_obligations(cx, it, note.reads);
-        let mut obligations: Vec<_> =
-            subject.checkers.iter().map(Box::as_ref).flat_map(of_checker).collect();
+        let mut obligations: Vec<_> = subject.obligations().flat_map(of_checker).collect();
         // Whatever its checkers are, a run must show that its replicas converge.
         if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
             let equal = Convergence::new(subject.keyspace()).obligations_of_values(cx.history);
@@ -60,7 +59,7 @@ impl Misses {
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= subject.awaiting(note.reads).any(|checker| {
+        misses.lacks_data |= subject.awaiting(note.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
             // An early crash state is often too short to decide, and no wait changes that.
             let is_missing = match finding.verdict() {
@@ -70,24 +69,24 @@ impl Misses {
                 }
                 Verdict::Unknown | Verdict::Invalid => true,
             };
-            is_missing && checker.is_missing_data(&finding)
+            is_missing && needs.is_missing_data(&finding)
         });
         misses.went_back |= note.went_back || misses.lacks_data && note.held > 0;
         misses
     }
 }
 
-/// Returns the obligations of `checker`, except those of ordinary reads on a key whose copies have already
+/// Returns the obligations of one checker, except those of ordinary reads on a key whose copies have already
 /// violated it. Waiting for these could not change its finding.
 fn undecided_obligations(
     cx: &Context<'_>,
-    checker: &dyn Checker,
+    required: &Obligations,
     kind: RoundKind,
 ) -> Vec<Obligation> {
-    let mut obligations = checker.obligations(cx.history, kind).unwrap_or_default();
+    let mut obligations = required.evaluate(cx.history, kind);
     let is_open = |it: &Obligation| it.went_back || matches!(it.status, Status::Pending { .. });
     if kind == RoundKind::Ordinary && obligations.iter().any(is_open) {
-        let local = checker.obligations(cx.history, RoundKind::Local).into_iter().flatten();
+        let local = required.evaluate(cx.history, RoundKind::Local).into_iter();
         let violated: BTreeSet<_> =
             local.filter(|it| it.status == Status::Violated).map(|it| it.key).collect();
         obligations.retain(|it| !violated.contains(&it.key));

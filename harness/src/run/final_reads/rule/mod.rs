@@ -29,12 +29,13 @@ use checker::notes::{
 use checker::{Event, History, Reason, Rounds};
 use workloads::Invocation;
 
+use self::answers::Answers;
 pub(crate) use self::answers::Gap;
 use self::deadlines::{Deadlines, nanos};
 pub(super) use self::differences::differences;
 use self::isolation::Isolation;
 use self::stage::Stage;
-pub(crate) use self::subject::{Subject, has_own_obligations};
+pub(crate) use self::subject::Subject;
 use crate::plan::targets::{Capability, IsolatedRead};
 use crate::plan::{Plan, configuration};
 
@@ -223,16 +224,18 @@ impl<'p> Rule<'p> {
         let stages = self.all_stages(cx, STAGES);
         let mut notes = starvation_notes(cx, &stages);
         // Checkers report missing copies themselves, and a server need not offer local reads.
-        let needed = stages.iter().filter(|it| {
-            it.kind != RoundKind::Local
+        let is_needed = |stage: &Stage<'_>| {
+            stage.kind != RoundKind::Local
                 || cx.isolated_reads.is_some()
-                || cx.is_crash_state() && !it.subject.has_ordinary_reads
-        });
-        let unanswered: Vec<_> = needed.filter_map(Stage::gap).cloned().collect();
-        let unobserved = |gap: &Gap| {
-            Limits::from(checker::Gap::from(Reason::UnansweredFinalReads.because(gap.describe())))
+                || cx.is_crash_state() && !stage.subject.has_ordinary_reads
         };
-        notes.extend(unanswered.iter().map(|it| unobserved(it).to_event(0)));
+        let needed = stages.iter().filter(|it| is_needed(it));
+        let unanswered: Vec<_> = needed.filter_map(Stage::gap).cloned().collect();
+        for stage in &stages {
+            let gaps = stage.last().into_iter().flat_map(Answers::undecided);
+            let gaps = gaps.filter(|it| is_needed(stage) || it.reason == Reason::UnreadableKeys);
+            notes.extend(gaps.map(|it| Limits::from(checker::Gap::from(it)).to_event(0)));
+        }
         let mut isolated =
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());
         if isolated.any(|it| it.has_pending_keys() && it.gap().is_none()) {

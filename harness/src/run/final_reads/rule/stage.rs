@@ -51,14 +51,18 @@ impl<'a> Stage<'a> {
         kind: RoundKind,
     ) -> Option<Self> {
         let invocations = Some(subject.invocations(cx, kind)).filter(|it| !it.is_empty())?;
-        let rounds = cx.rounds_of(subject).filter(|it| it.note.reads <= kind);
+        let mut rounds = Vec::new();
+        for round in cx.rounds_of(subject).filter(|it| it.note.reads <= kind) {
+            let answers = Answers::of(cx, subject, round, rounds.last());
+            rounds.push(answers);
+        }
         let compares = cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = Stage {
             cx,
             subject,
             kind,
             invocations,
-            rounds: rounds.map(|it| Answers::of(cx, subject, it)).collect(),
+            rounds,
             has_obligations: compares
                 || kind == RoundKind::Transactions
                 || subject.has_obligations(kind)
@@ -231,6 +235,9 @@ impl<'a> Stage<'a> {
         round.is_sample = invocations.len() < self.invocations.len();
         round.held = self.held();
         round.went_back = self.misses.went_back;
+        if kind == RoundKind::Ordinary {
+            round.client_nodes = subject.placed(&cx.facts);
+        }
         // Clients' nodes are drained first, and the others only if messages are missing.
         let is_first_of_queue = kind == RoundKind::Drain
             && self.last().is_none()
@@ -259,7 +266,9 @@ impl<'a> Stage<'a> {
         };
         let becomes_due = !last.round.is_due() && time >= self.due().time;
         let is_by_key = matches!(self.kind, RoundKind::Local | RoundKind::Ordinary);
-        if self.holds() || self.misses.lacks_data || becomes_due || !is_by_key {
+        // One key cannot tell a silent node from an unreadable key.
+        let was_trial = self.own_rounds().len() == 1 && last.round.note.is_sample;
+        if self.holds() || self.misses.lacks_data || becomes_due || was_trial || !is_by_key {
             return None;
         }
         let pending = self.misses.keys.iter().map(|(key, _)| key);
@@ -300,7 +309,8 @@ impl<'a> Stage<'a> {
         if copies == 0 {
             let has_declined = self.rounds.iter().any(|it| it.has_declined);
             let has_substitute = has_declined && self.subject.has_ordinary_reads;
-            return has_substitute.then(|| local_reads::unsupported(keyspace));
+            let is_demanded = self.subject.demands_local_reads;
+            return has_substitute.then(|| local_reads::unsupported(keyspace, is_demanded));
         }
         // A fallback replica may answer while it holds a copy, if nodes refuse otherwise.
         let knows_owners =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
-use checker::{AwaitedData, Budget, Checker, Function, History, Operation};
+use checker::{AwaitedData, Budget, Checker, Function, History, Needs, Obligations, Operation};
 use workloads::{Invocation, Workload};
 
 use super::Context;
@@ -17,7 +17,11 @@ use crate::run::owned;
 
 pub(crate) struct Subject {
     pub(crate) workload: Arc<dyn Workload>,
-    pub(super) checkers: Vec<Box<dyn Checker>>,
+    checkers: Vec<Box<dyn Checker>>,
+    /// Those of each checker.
+    needs: Vec<Needs>,
+    /// Whether the suite asks for a comparison of its replicas, so that a lack of local reads is a gap.
+    pub(super) demands_local_reads: bool,
     /// How many nodes hold each key. 0: only the nodes know.
     pub(super) replicas: usize,
     /// The target's `replicas`.
@@ -34,8 +38,13 @@ impl Subject {
         let workload = load.workload.build();
         let target = suite.cluster.database();
         let replicas = target.replicas(suite, workload.keyspace());
+        let checkers = workload.checkers(replicas, &Budget::default());
+        let is_isolated = target.deployment().isolated_reads.is_some();
         Subject {
-            checkers: workload.checkers(replicas, &Budget::default()),
+            needs: checkers.iter().map(|it| it.needs()).collect(),
+            checkers,
+            demands_local_reads: load.workload.demands_local_reads()
+                || is_isolated && load.workload.compares_replicas(),
             replicas,
             declared_replicas: target.deployment().replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
@@ -111,26 +120,29 @@ impl Subject {
         nodes.into_iter().map(|it| (it, version)).collect()
     }
 
-    /// Whether a checker has obligations on single keys in the rounds of this `kind`.
+    /// Whether a checker has obligations on single keys in the rounds of this `kind`, or checks every read.
     pub(super) fn has_obligations(&self, kind: RoundKind) -> bool {
-        self.checkers.iter().any(|it| it.obligations(&History::default(), kind).is_some())
+        self.obligations().any(|it| it.are_observed_by(kind))
+            || kind == RoundKind::Ordinary && self.needs.iter().any(|it| it.ordinary_reads)
+    }
+
+    pub(super) fn obligations(&self) -> impl Iterator<Item = &Obligations> {
+        self.needs.iter().filter_map(|it| it.obligations.as_ref())
     }
 
     /// Returns the checkers that only say which data they await from the rounds of this `kind`.
-    pub(super) fn awaiting(&self, kind: RoundKind) -> impl Iterator<Item = &dyn Checker> {
-        let checkers = self.checkers.iter().map(Box::as_ref);
-        checkers.filter(move |checker| {
-            let is_awaited = match checker.awaited_data() {
-                None => false,
-                Some(AwaitedData::Messages | AwaitedData::Records) => kind == RoundKind::Drain,
-                Some(_) => !matches!(kind, RoundKind::Comparison | RoundKind::Drain),
-            };
-            is_awaited && !has_own_obligations(*checker)
+    pub(super) fn awaiting(&self, kind: RoundKind) -> impl Iterator<Item = (&dyn Checker, &Needs)> {
+        let checkers = self.checkers.iter().map(Box::as_ref).zip(&self.needs);
+        checkers.filter(move |(_, needs)| match needs.awaited_data {
+            _ if needs.obligations.is_some() => false,
+            None => false,
+            Some(AwaitedData::Messages | AwaitedData::Records) => kind == RoundKind::Drain,
+            Some(_) => !matches!(kind, RoundKind::Comparison | RoundKind::Drain),
         })
     }
 
     pub(super) fn awaits(&self, data: AwaitedData) -> bool {
-        self.checkers.iter().any(|it| it.awaited_data() == Some(data))
+        self.needs.iter().any(|it| it.awaited_data == Some(data))
     }
 
     /// Returns the members that its clients may use. If those nodes have all left, they may use any.
@@ -160,9 +172,4 @@ impl Subject {
 
 fn as_ordinary(reads: Vec<Invocation>) -> Vec<Invocation> {
     reads.into_iter().map(|it| Invocation { f: Function::Read, ..it }).collect()
-}
-
-/// Whether `checker` applies the rule itself, key by key.
-pub(crate) fn has_own_obligations(checker: &dyn Checker) -> bool {
-    checker.obligations(&History::default(), RoundKind::Ordinary).is_some()
 }

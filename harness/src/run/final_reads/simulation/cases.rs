@@ -1,7 +1,7 @@
 //! Servers that have had a wrong verdict, and the limits of the rule.
 
 use checker::notes::TargetState;
-use checker::{Rounds, Terms, Value, Verdict};
+use checker::{Property, Rounds, Terms, Value, Verdict};
 
 use super::run::{Outcome, RECOVERY, Scenario};
 use super::server::{Data, Node, QUIESCE, Routing, Server, State, Update};
@@ -53,7 +53,7 @@ pub(super) fn check(scenario: &Scenario, verdict: Verdict) -> Outcome {
     outcome
 }
 
-fn accused_keys(outcome: &Outcome) -> Vec<&str> {
+pub(super) fn accused_keys(outcome: &Outcome) -> Vec<&str> {
     let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
     let mut keys: Vec<_> = anomalies.filter_map(|it| it.key.as_deref()).collect();
     keys.dedup();
@@ -150,10 +150,29 @@ fn balanced_reads_that_agree_by_chance_do_not_end_the_wait_for_an_old_write() {
 }
 
 #[test]
-fn convergence_alone_is_unknown_without_local_reads() {
+fn a_named_convergence_is_a_gap_without_local_reads() {
     let mut scenario = registers(&[write(0, 1, [0; 3])]);
     scenario.server.has_local_reads = false;
+    let findings = check(&scenario, Verdict::Valid).findings;
+    let waived = findings.iter().filter(|it| it.is_waived());
+    assert_eq!(waived.map(|it| &it.checker).collect::<Vec<_>>(), ["convergence"]);
+    check(&Scenario { checkers: &["lost-writes"], ..scenario.clone() }, Verdict::Valid);
     check(&Scenario { checkers: &["convergence"], ..scenario }, Verdict::Unknown);
+}
+
+#[test]
+fn checkers_of_every_read_give_an_ordinary_final_read_no_time() {
+    for checkers in [&["linearizability"], &["stale-reads"]] {
+        for has_local_reads in [false, true] {
+            let mut scenario = Scenario { checkers, ..registers(&[write(0, 1, [0; 3])]) };
+            scenario.server.has_local_reads = has_local_reads;
+            check(&scenario, Verdict::Valid);
+            scenario.server.nodes[2].cache = QUIESCE / 2;
+            let history = check(&scenario, Verdict::Invalid).history;
+            let proof = Property::Linearizability.certificate(&history, &Terms::default()).unwrap();
+            assert_eq!(checker::certificate::verify(&history, &proof).unwrap(), Verdict::Invalid);
+        }
+    }
 }
 
 #[test]

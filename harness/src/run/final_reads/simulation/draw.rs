@@ -67,14 +67,16 @@ impl Draw {
         let is_of_keys = matches!(data, Data::Register | Data::Siblings | Data::Set);
         let targets = [TargetState::Idle, TargetState::Converged, TargetState::Restarted];
         let target = if self.chance(3) { self.one_of(&targets) } else { TargetState::Ready };
-        let is_sharded = is_of_keys && target != TargetState::Restarted && self.chance(3);
+        let is_linearizable = checkers.contains(&"linearizability");
+        let is_sharded =
+            is_of_keys && !is_linearizable && target != TargetState::Restarted && self.chance(3);
         let (nodes, replicas) = match target {
             TargetState::Restarted => (1, 1),
             _ if is_sharded => (5, 3),
             _ => (3, 3),
         };
         let routing = match data {
-            Data::CasRegister => self.one_of(&[Routing::Forwarded, Routing::LeaderOnly]),
+            _ if is_linearizable => self.one_of(&[Routing::Forwarded, Routing::LeaderOnly]),
             Data::Counter | Data::Queue | Data::Log => Routing::Nearest,
             _ if !is_sharded && self.chance(6) => Routing::LeaderOnly,
             _ => self.one_of(&[Routing::Nearest, Routing::Balanced, Routing::Forwarded]),
@@ -126,7 +128,8 @@ impl Draw {
 
     /// Adds the delays that the target's report and the checkers allow.
     fn delay(&mut self, scenario: &mut Scenario) {
-        let Scenario { server, target, .. } = scenario;
+        let Scenario { server, target, checkers, .. } = scenario;
+        let is_strong = server.data == Data::Counter || checkers.contains(&"linearizability");
         let is_drained = matches!(server.data, Data::Queue | Data::Log);
         if *target == TargetState::Restarted {
             server.nodes[0].starts =
@@ -138,8 +141,9 @@ impl Draw {
             _ => true,
         };
         if may_lag && !self.chance(5) {
-            self.lag(server, *target);
+            self.lag(server, *target, is_strong);
         } else if *target == TargetState::Idle
+            && !is_strong
             && matches!(server.data, Data::Register | Data::Siblings | Data::Set)
         {
             // The report covers the copies, and not the reads of clients.
@@ -154,9 +158,8 @@ impl Draw {
         }
     }
 
-    fn lag(&mut self, server: &mut Server, target: TargetState) {
-        // A linearizable object is up to date on its first node.
-        let is_strong = matches!(server.data, Data::CasRegister | Data::Counter);
+    /// `is_strong`: the object is linearizable, and so up to date on its first node.
+    fn lag(&mut self, server: &mut Server, target: TargetState, is_strong: bool) {
         let is_drained = matches!(server.data, Data::Queue | Data::Log);
         let last = server.nodes.len() - 1;
         let mut budget = QUIESCE * 9 / 10;

@@ -6,6 +6,7 @@
 mod cases;
 mod draw;
 mod isolation;
+mod outages;
 mod requests;
 mod run;
 mod server;

@@ -26,13 +26,13 @@ use crate::run::final_reads::shell::{Reader, execute};
 use crate::run::final_reads::{comparison, drain};
 use crate::run::judge::judge_run;
 
-const MS: u64 = 1_000_000;
+pub(super) const MS: u64 = 1_000_000;
 /// When the final reads begin, in milliseconds.
 const START: u64 = 1_000;
 /// The suite's `timeouts.recovery`.
 pub(super) const RECOVERY: u64 = 20_000;
 /// The suite's `timeouts.final-reads`.
-const SILENCE: u64 = 2_000;
+pub(super) const SILENCE: u64 = 2_000;
 
 #[derive(Clone, Debug)]
 pub(super) struct Scenario {
@@ -56,13 +56,13 @@ pub(super) struct Outcome {
     pub(super) duration: u64,
 }
 
-struct Simulation<'s> {
-    scenario: &'s Scenario,
-    plan: &'s Plan,
+pub(super) struct Simulation<'s> {
+    pub(super) scenario: &'s Scenario,
+    pub(super) plan: &'s Plan,
     servers: Vec<Server>,
-    events: Vec<Event>,
+    pub(super) events: Vec<Event>,
     /// In milliseconds since the run began.
-    time: u64,
+    pub(super) time: u64,
     /// The keys that have had an ordinary read.
     touched: BTreeSet<String>,
     /// When the nodes were isolated. The last period is open while they are.
@@ -82,10 +82,14 @@ impl Scenario {
             isolations: Vec::new(),
         };
         simulation.work();
-        simulation.read_final_state();
+        let is_quiescent = simulation.read_final_state();
+        let duration = simulation.time - START;
+        if is_quiescent && self.target != TargetState::Restarted {
+            simulation.probe_silent_nodes();
+        }
         let history = simulation.history().unwrap();
         let findings = judge_run(&plan, &history, &Budget::default());
-        Outcome { findings, history, duration: simulation.time - START }
+        Outcome { findings, history, duration }
     }
 
     fn plan(&self) -> Plan {
@@ -121,7 +125,10 @@ impl Scenario {
                 "repair": self.server.has_repair_command.then_some(["repair"]),
             });
         }
+        // Otherwise a client without local reads could never be valid with `convergence`.
+        let waiver = json!({ "gap": "no-local-reads", "reason": "other checkers remain" });
         let suite = json!({
+            "waive": Vec::from_iter((self.checkers.len() > 1).then_some(waiver)),
             "suite": "simulation",
             "cluster": cluster,
             "workloads": keyspaces.map(load).collect::<Vec<_>>(),
@@ -147,12 +154,17 @@ impl Outcome {
 }
 
 impl Simulation<'_> {
-    fn note(&mut self, note: &impl RunNote) {
+    pub(super) fn note(&mut self, note: &impl RunNote) {
         self.events.push(note.to_event(self.time * MS));
     }
 
     /// Records an operation, which takes a millisecond.
-    fn operation(&mut self, node: usize, invocation: &Invocation, completion: Completion) {
+    pub(super) fn operation(
+        &mut self,
+        node: usize,
+        invocation: &Invocation,
+        completion: Completion,
+    ) {
         let mut event = invoked(self.events.len() as u32, &format!("n{}", node + 1), invocation);
         self.events.push(Event { time: self.time * MS, ..event.clone() });
         self.advance_to(self.time + 1);
@@ -162,6 +174,7 @@ impl Simulation<'_> {
 
     /// Records a fault, and then what the clients did.
     fn work(&mut self) {
+        self.refuse_on_followers();
         self.note(&Phase { name: Phase::FAULTS.to_owned() });
         let kind = Some("kill".to_owned());
         let fault = Fault { number: 1, kind, took_effect: Some(true), ..Fault::default() };
@@ -189,7 +202,8 @@ impl Simulation<'_> {
         self.time = START;
     }
 
-    fn read_final_state(&mut self) {
+    /// Returns whether the reads have ended, with converged replicas.
+    fn read_final_state(&mut self) -> bool {
         let Scenario { server, target, .. } = self.scenario;
         match target {
             TargetState::Ready => {}
@@ -209,13 +223,15 @@ impl Simulation<'_> {
         let result =
             pin!(execute(&rule, &facts, self)).poll(&mut Context::from_waker(Waker::noop()));
         let Poll::Ready(result) = result else { panic!("nothing waits in simulated time") };
+        let is_quiescent = result.as_ref().is_ok_and(|it| it.is_quiescent);
         if *target == TargetState::Restarted {
             let gap = result.ok().and_then(|it| it.unanswered.into_iter().next());
             self.note(&CrashRecovery { error: gap.map(|it| it.error) });
         }
+        is_quiescent
     }
 
-    fn advance_to(&mut self, time: u64) {
+    pub(super) fn advance_to(&mut self, time: u64) {
         let stall = &self.scenario.stall;
         let is_stalled = time >= START && stall.contains(&(time - START));
         self.time = if is_stalled { START + stall.end } else { time };
@@ -227,7 +243,7 @@ impl Simulation<'_> {
         (self.time - START).clamp(stall.start, stall.end) - stall.start
     }
 
-    fn server_time(&self) -> u64 {
+    pub(super) fn server_time(&self) -> u64 {
         let isolated: u64 = self.isolations.iter().map(|it| it.end.min(self.time) - it.start).sum();
         (self.time - START - self.lost()).saturating_sub(isolated)
     }
@@ -275,7 +291,8 @@ impl Simulation<'_> {
         let name = &request.nodes[node];
         let workload = self.plan.suite.workloads[request.load].workload.build();
         let follow_up = drain::begin_pass(&*workload, self.events.len(), 1);
-        let mut is_unreachable = request.abandoned.contains_key(name);
+        let mut is_unreachable = request.abandoned.contains_key(name)
+            || self.scenario.server.nodes[node].has_crashed(self.server_time());
         let mut pending = request.invocations.clone();
         while let Some(mut read) = pending.pop() {
             let answer = if is_unreachable { None } else { self.answer(request.load, node, &read) };
@@ -355,6 +372,7 @@ impl Reader for Simulation<'_> {
                 }
             }
         }
+        self.record_crashes();
         Ok(())
     }
 }

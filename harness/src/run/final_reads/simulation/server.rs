@@ -51,6 +51,12 @@ pub(super) enum Routing {
 pub(super) struct Node {
     /// It accepts no connection before this time.
     pub(super) starts: u64,
+    /// During this period it accepts connections, and never replies.
+    pub(super) hangs: std::ops::Range<u64>,
+    /// When it exits by itself.
+    pub(super) crashes: Option<u64>,
+    /// A key whose local reads fail.
+    pub(super) unreadable: Option<usize>,
     /// It refuses local reads before this time.
     pub(super) loads: u64,
     /// During this period it shows nothing.
@@ -63,6 +69,16 @@ pub(super) struct Node {
     pub(super) flaps: usize,
     /// From this time on it has lost all updates.
     pub(super) forgets: Option<u64>,
+}
+
+impl Node {
+    pub(super) fn has_crashed(&self, time: u64) -> bool {
+        self.crashes.is_some_and(|it| time >= it)
+    }
+
+    pub(super) fn answers(&self, time: u64) -> bool {
+        time >= self.starts && !self.hangs.contains(&time) && !self.has_crashed(time)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -116,7 +132,7 @@ impl Server {
         read: &Invocation,
         time: u64,
     ) -> Option<Completion> {
-        if time < self.nodes[node].starts {
+        if !self.nodes[node].answers(time) {
             return None;
         }
         let key = read.key.rsplit(':').next().and_then(|it| it.parse().ok()).unwrap_or_default();
@@ -128,6 +144,8 @@ impl Server {
                 refusal("NOTREPLICA")
             } else if time < self.nodes[node].loads {
                 refusal("error 11: loading")
+            } else if self.nodes[node].unreadable == Some(key) {
+                refusal("error 14: bad checksum")
             } else {
                 let value = self.copy(node, key, time);
                 Some(Completion::Ok(value.clone(), Some(value.to_string())))
@@ -205,7 +223,7 @@ impl Server {
             return cached;
         }
         let mut replicas = self.replicas_of(key);
-        replicas.retain(|it| time >= self.nodes[*it].starts);
+        replicas.retain(|it| self.nodes[*it].answers(time));
         let turn = self.state.turns.entry(key).and_modify(|it| *it += 1).or_default();
         let replica = match self.routing {
             Routing::Nearest if replicas.contains(&node) => node,

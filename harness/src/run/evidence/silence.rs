@@ -1,0 +1,143 @@
+//! Decides whether a failed probe shows a silent node.
+//!
+//! A follower may refuse every request, but it must answer. A timeout is never an answer. A prompt failure
+//! without a reply is one only if the healthy cluster gave the same error, because some clients report a
+//! follower's refusal as indeterminate.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use checker::notes::{Limits, RunNote as _, Unserved};
+use checker::{Event, Gap, History, Operation, Reason};
+
+use super::workload_history::is_in;
+
+/// How a request has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    /// The node replied with an error.
+    Refused,
+    /// Nothing came within the timeout.
+    TimedOut,
+    /// There was no connection, or it ended without a definite error.
+    Lost,
+}
+
+/// How the nodes responded to a workload earlier in the run.
+pub(crate) struct Responses {
+    /// The nodes that have served any workload, or refused this one while the cluster was healthy.
+    answering: BTreeSet<String>,
+    /// The last error of each function and node while the cluster was healthy, without its numbers.
+    usual_errors: BTreeSet<String>,
+    /// Whether a node only let requests time out even then, as a standby may.
+    has_standby: bool,
+}
+
+/// A node that does not answer.
+pub(crate) struct Silence {
+    request: Unserved,
+    has_answered: bool,
+    /// Whether neither the protocol nor the client can explain it.
+    is_outage: bool,
+}
+
+impl Responses {
+    /// `timeout` is that of the clients of `keyspace`.
+    pub(crate) fn of(history: &History, keyspace: &str, timeout: Duration) -> Responses {
+        let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
+        let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
+        let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
+        let is_prompt = |it: &Operation| {
+            it.ended.is_some_and(|end| Duration::from_nanos(end - it.began) < timeout)
+        };
+        let (mut answering, mut latest) = (BTreeSet::new(), BTreeMap::new());
+        for operation in history.operations().iter().filter(|it| it.is_coordinated()) {
+            let Some(node) = &operation.node else { continue };
+            let is_healthy = operation.ended.is_some_and(|it| it <= healthy_until)
+                && operation.key.as_ref().is_some_and(|it| is_in(keyspace, it));
+            if is_healthy {
+                latest.insert((node, &operation.f), operation);
+            }
+            if operation.is_ok() || is_healthy && is_prompt(operation) {
+                answering.insert(node);
+            }
+        }
+        let errors = latest.values().filter(|it| is_prompt(it)).filter_map(|it| it.error.as_ref());
+        Responses {
+            usual_errors: errors.map(|it| without_numbers(it)).collect(),
+            has_standby: latest.keys().any(|(node, _)| !answering.contains(node)),
+            answering: answering.into_iter().cloned().collect(),
+        }
+    }
+
+    /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
+    pub(crate) fn silence(&self, request: Unserved, failure: Failure) -> Option<Silence> {
+        let has_answered = self.answering.contains(&request.node);
+        let is_silent = match failure {
+            Failure::Refused => false,
+            Failure::TimedOut => true,
+            Failure::Lost => {
+                has_answered && !self.usual_errors.contains(&without_numbers(&request.error))
+            }
+        };
+        let is_outage = failure == Failure::TimedOut && has_answered && !self.has_standby;
+        is_silent.then_some(Silence { request, has_answered, is_outage })
+    }
+}
+
+impl Silence {
+    /// Returns the note that makes the run unknown, or invalid if it `must_recover`.
+    pub(crate) fn note(&self, must_recover: bool) -> Event {
+        if self.is_outage && must_recover {
+            return self.request.to_event(0);
+        }
+        let Unserved { node, operation, error, .. } = &self.request;
+        let before = if self.has_answered { "answered earlier in the run, but " } else { "" };
+        let detail = format!("{node} {before}answered no {operation} at the end ({error})");
+        Limits::from(Gap::from(Reason::SilentNode.because(detail).on(node))).to_event(0)
+    }
+}
+
+/// A refusal often names the leader or its term.
+fn without_numbers(error: &str) -> String {
+    error.replace(|it: char| it.is_ascii_digit(), "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the name of the note on `node`, if n2 ended a read of the warm-up with `error` after `latency_ms`.
+    fn note(before: (&str, u64), node: &str, error: &str, failure: Failure) -> Option<String> {
+        let (earlier_error, end) = (before.0, before.1 * 1_000_000);
+        let lines = format!(
+            r#"{{"time":0,"process":0,"type":"invoke","f":"read","key":"k:1","node":"n1"}}
+            {{"time":1,"process":0,"type":"ok","f":"read","key":"k:1","node":"n1"}}
+            {{"time":2,"process":1,"type":"invoke","f":"read","key":"k:1","node":"n2"}}
+            {{"time":{end},"process":1,"type":"fail","f":"read","key":"k:1","node":"n2","error":"{earlier_error}"}}"#
+        );
+        let history = History::parse(lines.as_bytes()).unwrap();
+        let request = Unserved { node: node.into(), error: error.into(), ..Unserved::default() };
+        let silence =
+            Responses::of(&history, "k", Duration::from_secs(1)).silence(request, failure)?;
+        assert_eq!(silence.note(false).f.name(), Limits::NAME);
+        Some(silence.note(true).f.name().to_owned())
+    }
+
+    #[test]
+    fn a_node_may_refuse_but_must_answer() {
+        let (outage, gap) = (Some(Unserved::NAME), Some(Limits::NAME));
+        let (follower, standby) = (("leader is n1", 5), ("timeout", 1_001));
+        for (before, node, error, failure, expected) in [
+            (follower, "n1", "read-only", Failure::Refused, None),
+            (follower, "n1", "leader is n2", Failure::Lost, None),
+            (follower, "n2", "end of file", Failure::Lost, gap),
+            (follower, "n2", "timeout", Failure::TimedOut, outage),
+            (follower, "n3", "timeout", Failure::TimedOut, gap),
+            (follower, "n3", "connection refused", Failure::Lost, None),
+            (standby, "n1", "timeout", Failure::TimedOut, gap),
+        ] {
+            assert_eq!(note(before, node, error, failure).as_deref(), expected, "{node}: {error}");
+        }
+    }
+}

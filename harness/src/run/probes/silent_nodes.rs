@@ -1,0 +1,76 @@
+//! Probes whether each node answers, be it with a refusal. [`Responses`] decides what counts.
+
+use anyhow::Result;
+use checker::CorruptValues;
+use checker::notes::Unserved;
+use itertools::Itertools as _;
+
+use super::{Outcome, Probes, Refusal, Request};
+use crate::run::clients::slot::Node;
+use crate::run::evidence::silence::{Responses, Silence};
+
+/// Other steps may have used up `timeouts.recovery`, and one timeout may be chance.
+const ATTEMPTS_MIN: usize = 2;
+
+impl Probes<'_, '_> {
+    /// Sends each kind of `requests` to the nodes that were not serving it when the clients stopped, and
+    /// records those that stay silent. `is_probed_later` selects what a node must even serve.
+    pub(super) async fn probe_silent_nodes(
+        &mut self,
+        requests: &[Request<'_>],
+        is_probed_later: impl Fn(&Self, &str, Request<'_>) -> bool,
+    ) -> Result<()> {
+        let members = self.supervisor.members();
+        // A crash has decided the verdict, and ends all waiting.
+        if members.len() == 1 || self.supervisor.nemesis.has_seen_crash() {
+            return Ok(());
+        }
+        self.set_recording(false);
+        let responses = Responses::of(self.history, self.workload.keyspace(), self.timeout);
+        let requests = requests.iter().filter(|it| !matches!(it, Request::Function(_)));
+        let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
+        for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
+            let series = self.service.by_kind.get(request.kind());
+            if series.is_some_and(|it| it.through(name).is_serving)
+                || self.silent.contains(name)
+                || is_probed_later(self, name, request)
+            {
+                continue;
+            }
+            if let Some(silence) = self.await_answer(node, request, &responses).await? {
+                self.run.recorder.record(&mut silence.note(self.run.plan.suite.must_recover))?;
+                self.silent.insert(name.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends `request` to `node` until it answers, or its time is over.
+    async fn await_answer(
+        &mut self,
+        node: &Node,
+        request: Request<'_>,
+        responses: &Responses,
+    ) -> Result<Option<Silence>> {
+        let (mut retries, mut attempts) = (self.timer.retries(self.supervisor), 0);
+        loop {
+            let outcome = self.try_each(std::slice::from_ref(node), request).await?;
+            let Outcome::Refused(Refusal { node, key, error: Some(error) }) = outcome else {
+                return Ok(None);
+            };
+            // That is an answer, and is recorded as a violation already.
+            if error.starts_with(CorruptValues::ERROR_PREFIX) {
+                return Ok(None);
+            }
+            let cause = format!("{node}: {error}");
+            let unserved = Unserved { node, operation: request.kind().to_string(), key, error };
+            let silence = responses.silence(unserved, self.client.failure);
+            attempts += 1;
+            if silence.is_none()
+                || !retries.may_retry(self.supervisor, &cause).await? && attempts >= ATTEMPTS_MIN
+            {
+                return Ok(silence);
+            }
+        }
+    }
+}
