@@ -182,17 +182,15 @@ impl Selector<'_> {
     fn for_grow_only_set(&self) -> Box<dyn Checker> {
         let mut optional = Vec::new();
         if self.hints.has_final_reads() {
-            optional.push(
-                self.optional(Property::Eventual)
-                    .forbidding(const { &[AnomalyKind::LostElement.name()] }),
-            );
+            optional
+                .push(self.optional(Property::Eventual).forbidding(&[AnomalyKind::LostElement]));
         }
         let required = if self.hints.asks(&Function::ReadReplica) {
             // The replicas show whether an element that the last clients missed is really lost.
             optional.push(
                 self.optional(Property::Set)
                     .stronger()
-                    .forbidding(const { &[AnomalyKind::DuplicatedElement.name()] }),
+                    .forbidding(&[AnomalyKind::DuplicatedElement]),
             );
             self.lost_writes()
         } else {

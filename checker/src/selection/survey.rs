@@ -1,5 +1,6 @@
 //! Checks the property that decides the verdict, and reports which others of the datatype hold.
 
+use crate::AnomalyKind;
 use crate::finding::{Checker, Finding, Needs, Verdict};
 use crate::history::History;
 use crate::properties::Property;
@@ -11,7 +12,7 @@ pub(super) struct Optional {
     pub(super) checker: Option<Box<dyn Checker>>,
     pub(super) strength: Strength,
     /// Those of its anomalies that no correct implementation of the datatype shows.
-    pub(super) forbidden: &'static [&'static str],
+    pub(super) forbidden: &'static [AnomalyKind],
 }
 
 /// How an optional property compares with the required one.
@@ -33,7 +34,7 @@ impl Optional {
         Optional { strength: Strength::Weaker, ..self }
     }
 
-    pub(super) fn forbidding(self, forbidden: &'static [&'static str]) -> Optional {
+    pub(super) fn forbidding(self, forbidden: &'static [AnomalyKind]) -> Optional {
         Optional { forbidden, ..self }
     }
 }
@@ -69,7 +70,7 @@ impl Checker for Survey {
                 results.push((Verdict::Unknown, property.to_string()));
                 continue;
             };
-            if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&&*it.name)) {
+            if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&it.kind)) {
                 return other;
             }
             if *strength == Strength::Stronger && other.verdict() < finding.verdict() {

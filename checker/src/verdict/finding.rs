@@ -239,7 +239,7 @@ impl Anomaly {
         self.time.or_else(|| self.witness.iter().map(shown).max()).unwrap_or(u64::MAX)
     }
 
-    /// Creates an anomaly with any `name`. Its kind is [`AnomalyKind::Custom`] unless the name is a built-in one.
+    /// Creates the anomaly of a custom checker, with any `name`. Its kind is [`AnomalyKind::Custom`] unless the name is a built-in one.
     pub fn named(
         name: impl Into<String>,
         key: Option<String>,

@@ -52,6 +52,11 @@ impl Signature {
         AnomalyKind::from_name(&self.anomaly)
     }
 
+    /// Whether `anomaly` has its name, whatever its cause is.
+    pub fn has_name_of(&self, anomaly: &Anomaly) -> bool {
+        self.anomaly == anomaly.name
+    }
+
     /// Returns eight hexadecimal digits that stand for this failure of the servers `target`.
     pub fn fingerprint(&self, target: &str) -> String {
         let cause = self.cause.as_deref().unwrap_or_default();

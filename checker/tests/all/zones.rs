@@ -275,7 +275,7 @@ fn is_guilty_alone(violation: &Violation, ledger: &Ledger, seed: u64) {
         Ok(Zoned::Broken(again)) => {
             assert_eq!(again.numbers(), entries, "seed {seed}: {}", anomaly.because);
             assert_eq!(
-                again.name(alone.ledger()),
+                again.kind(alone.ledger()).name(),
                 anomaly.name,
                 "seed {seed}: {}",
                 anomaly.because
@@ -424,7 +424,7 @@ fn says(text: &str) -> String {
     match judge(history.ledger(), &entries, FailedCas::DidNotHappen) {
         Ok(Zoned::Linearizable(_)) => "valid".to_owned(),
         Ok(Zoned::Broken(violation)) => {
-            format!("{} of {}", violation.name(history.ledger()), violation.numbers().len())
+            format!("{} of {}", violation.kind(history.ledger()).name(), violation.numbers().len())
         }
         Err(unfit) => unfit.to_string(),
     }

@@ -21,7 +21,7 @@ pub(crate) fn headline(anomaly: &Anomaly) -> String {
 
 /// Returns `None` unless the operations themselves show which update the read missed.
 fn missed_update(anomaly: &Anomaly) -> Option<String> {
-    if !MISSED_UPDATES.contains(&&*anomaly.name) {
+    if !MISSED_UPDATES.contains(&anomaly.kind) {
         return None;
     }
     let witness = &anomaly.witness;

@@ -60,12 +60,15 @@ impl Datatype {
                 .filter(|it| matches!(it.f, Function::Read | Function::ReadReplica))
                 .filter_map(Operation::reply)
         };
-        let name = anomaly.name.as_str();
-        let is_counter = name.starts_with("counter ")
-            || name == AnomalyKind::ImpossibleSum.name()
-            || (has(Function::Add) || finding.checker == "eventual")
-                && reads().all(|it| matches!(it, Value::Int(_) | Value::Literal(_)));
-        let is_string = (has(Function::Append) || name == AnomalyKind::IncomparableReads.name())
+        let kind = anomaly.kind;
+        let is_counter = matches!(
+            kind,
+            AnomalyKind::CounterAboveItsAdds
+                | AnomalyKind::CounterBelowItsAdds
+                | AnomalyKind::ImpossibleSum
+        ) || (has(Function::Add) || finding.checker == "eventual")
+            && reads().all(|it| matches!(it, Value::Int(_) | Value::Literal(_)));
+        let is_string = (has(Function::Append) || kind == AnomalyKind::IncomparableReads)
             && reads().any(|it| matches!(it, Value::Text(_)));
         let is_list = has(Function::Append)
             || reads().any(|it| matches!(it, Value::Set(items) if !items.is_sorted()));
@@ -74,7 +77,7 @@ impl Datatype {
             _ if is_counter
                 || is_string
                 || finding.uses_custom_model()
-                || AnomalyKind::from_name(name).is_none() =>
+                || kind == AnomalyKind::Custom =>
             {
                 Datatype::Literal
             }

@@ -54,4 +54,4 @@ pub(crate) use superseded::decide_superseded;
 pub(crate) use usage::Usage;
 
 /// The anomaly of an acknowledged write that a replica lacks at the end.
-pub(crate) const LOST_WRITE: &str = AnomalyKind::LostAcknowledgedWrite.name();
+pub(crate) const LOST_WRITE: AnomalyKind = AnomalyKind::LostAcknowledgedWrite;

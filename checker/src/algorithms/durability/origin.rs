@@ -136,11 +136,11 @@ impl<'k, 'h> Origins<'k, 'h> {
         let future = self.writers(value).first().map(|writer| self.key.act(writer.number));
         let failed = || self.key.acts().find(|update| update.written() == Some(value));
         let culprit = future.or_else(failed).map(|update| update.operation());
-        let name = match (future, &culprit) {
-            (Some(_), _) => AnomalyKind::ReadFromFuture.name(),
-            (None, Some(_)) => AnomalyKind::AbortedRead.name(),
-            (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten.name(),
-            (None, None) => AnomalyKind::ValueNeverWritten.name(),
+        let kind = match (future, &culprit) {
+            (Some(_), _) => AnomalyKind::ReadFromFuture,
+            (None, Some(_)) => AnomalyKind::AbortedRead,
+            (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten,
+            (None, None) => AnomalyKind::ValueNeverWritten,
         };
         let told = read.operation();
         let cast = LabelledOperations::new(std::iter::once(&told).chain(&culprit));
@@ -164,8 +164,8 @@ impl<'k, 'h> Origins<'k, 'h> {
                 told.reply().map(shorten).unwrap_or_default()
             ),
         };
-        Anomaly::named(
-            name,
+        Anomaly::new(
+            kind,
             told.key.clone(),
             cast.witness(),
             format!("{} {then}", cast.introduction()),

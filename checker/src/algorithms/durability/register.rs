@@ -78,7 +78,7 @@ fn explain(
         let why = cast.before(&older, &lost);
         format!("{write} comes after {}, because {why}; and ", cast.label(&older))
     });
-    Anomaly::named(
+    Anomaly::new(
         super::LOST_WRITE,
         copy.key.clone(),
         cast.witness(),

@@ -67,7 +67,7 @@ impl<'c, 'h> Held<'c, 'h> {
             1 => " One more element of this key is missing there.".to_owned(),
             more => format!(" {more} more elements of this key are missing there."),
         };
-        Anomaly::named(
+        Anomaly::new(
             super::LOST_WRITE,
             add.key.clone(),
             cast.witness(),

@@ -90,7 +90,7 @@ impl<'h> RequiredWrites<'h> {
         let (missed, copy) = (self.missed_by(copy)?.operation(), copy.operation());
         let cast = LabelledOperations::new([&missed, &copy]);
         let (write, found) = (cast.label(&missed), cast.label(&copy));
-        Some(Anomaly::named(
+        Some(Anomaly::new(
             super::LOST_WRITE,
             copy.key.clone(),
             cast.witness(),

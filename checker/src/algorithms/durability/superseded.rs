@@ -67,7 +67,7 @@ impl<'h> StuckRead<'h> {
     fn explain(&self) -> Anomaly {
         let [write, read, other] = [self.write, self.read, self.other].map(|it| it.operation());
         let labelled = LabelledOperations::new([&write, &read, &other]);
-        Anomaly::named(
+        Anomaly::new(
             super::LOST_WRITE,
             read.key.clone(),
             labelled.witness(),

@@ -129,16 +129,20 @@ impl Cycle {
         self.shape
     }
 
+    pub(super) fn kind(&self) -> AnomalyKind {
+        match self.class() {
+            Class::G0 => AnomalyKind::G0,
+            Class::G1c => AnomalyKind::G1c,
+            Class::Single => AnomalyKind::GSingle,
+            Class::Nonadjacent => AnomalyKind::GNonadjacent,
+            Class::G2 if self.has_predicate => AnomalyKind::G2,
+            Class::G2 => AnomalyKind::G2Item,
+        }
+    }
+
     /// Returns the name of the anomaly: `G-single-realtime`, `G2-item (write skew)`.
     pub(super) fn name(&self) -> String {
-        let class = match self.class() {
-            Class::G0 => AnomalyKind::G0.name(),
-            Class::G1c => AnomalyKind::G1c.name(),
-            Class::Single => AnomalyKind::GSingle.name(),
-            Class::Nonadjacent => AnomalyKind::GNonadjacent.name(),
-            Class::G2 if self.has_predicate => AnomalyKind::G2.name(),
-            Class::G2 => AnomalyKind::G2Item.name(),
-        };
+        let class = self.kind().name();
         let order = match self.forbidden_by().order {
             ClientOrder::Any => "",
             ClientOrder::Process => "-process",

@@ -39,24 +39,24 @@ pub(super) enum MisreadKind {
 }
 
 impl MisreadKind {
-    /// Returns the name of the anomaly.
-    pub(super) fn name(self) -> &'static str {
+    /// Returns the kind of the anomaly.
+    pub(super) fn anomaly_kind(self) -> AnomalyKind {
         match self {
-            MisreadKind::Garbage => AnomalyKind::GarbageRead.name(),
-            MisreadKind::Duplicate => AnomalyKind::DuplicateElements.name(),
-            MisreadKind::Internal => AnomalyKind::InternalRead.name(),
-            MisreadKind::Future => AnomalyKind::FutureRead.name(),
-            MisreadKind::Reordered => AnomalyKind::ReorderedAppends.name(),
+            MisreadKind::Garbage => AnomalyKind::GarbageRead,
+            MisreadKind::Duplicate => AnomalyKind::DuplicateElements,
+            MisreadKind::Internal => AnomalyKind::InternalRead,
+            MisreadKind::Future => AnomalyKind::FutureRead,
+            MisreadKind::Reordered => AnomalyKind::ReorderedAppends,
             MisreadKind::Incompatible | MisreadKind::IncompatibleOrDirty => {
-                AnomalyKind::IncompatibleOrder.name()
+                AnomalyKind::IncompatibleOrder
             }
-            MisreadKind::Aborted => AnomalyKind::G1a.name(),
-            MisreadKind::DirtyUpdate => AnomalyKind::DirtyUpdate.name(),
-            MisreadKind::Intermediate => AnomalyKind::G1b.name(),
-            MisreadKind::NonRepeatable => AnomalyKind::NonRepeatableRead.name(),
-            MisreadKind::Phantom => AnomalyKind::Phantom.name(),
-            MisreadKind::LostUpdate => AnomalyKind::LostUpdate.name(),
-            MisreadKind::Stale => AnomalyKind::StaleRead.name(),
+            MisreadKind::Aborted => AnomalyKind::G1a,
+            MisreadKind::DirtyUpdate => AnomalyKind::DirtyUpdate,
+            MisreadKind::Intermediate => AnomalyKind::G1b,
+            MisreadKind::NonRepeatable => AnomalyKind::NonRepeatableRead,
+            MisreadKind::Phantom => AnomalyKind::Phantom,
+            MisreadKind::LostUpdate => AnomalyKind::LostUpdate,
+            MisreadKind::Stale => AnomalyKind::StaleRead,
         }
     }
 

@@ -29,6 +29,7 @@ pub(super) struct Refutation {
     /// A cycle for each order, in the [part](Table::part) of `txns`. Empty if there are too many.
     pub(super) cases: Vec<Vec<Fact>>,
     pub(super) name: String,
+    pub(super) kind: AnomalyKind,
 }
 
 impl Refutation {
@@ -49,11 +50,13 @@ impl Refutation {
         let txns = shrink::minimal(&txns, fails);
         let part = table.part(&txns);
         let cases = proof::cases(&part, level, effort).unwrap_or_default();
-        let name = match &cases[..] {
-            [cycle] => Cycle::of(&part, cycle.iter().map(|fact| fact.link).collect()).name(),
-            _ => AnomalyKind::NoVersionOrder.name().to_owned(),
+        let (kind, name) = if let [cycle] = &cases[..] {
+            let cycle = Cycle::of(&part, cycle.iter().map(|fact| fact.link).collect());
+            (cycle.kind(), cycle.name())
+        } else {
+            (AnomalyKind::NoVersionOrder, AnomalyKind::NoVersionOrder.name().to_owned())
         };
-        Refutation { level, txns, cases, name }
+        Refutation { level, txns, cases, kind, name }
     }
 }
 

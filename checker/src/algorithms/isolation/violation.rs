@@ -4,6 +4,7 @@ use super::cycle::Cycle;
 use super::misread::Misread;
 use super::refutation::Refutation;
 use super::table::Txn;
+use crate::AnomalyKind;
 use crate::level::{Isolation, Level};
 
 /// A reason to rule out some isolation levels.
@@ -15,9 +16,17 @@ pub(super) enum Violation {
 }
 
 impl Violation {
+    pub(super) fn kind(&self) -> AnomalyKind {
+        match self {
+            Violation::Misread(_, misread) => misread.kind.anomaly_kind(),
+            Violation::Cycle(cycle) => cycle.kind(),
+            Violation::NoOrder(refutation) => refutation.kind,
+        }
+    }
+
     pub(super) fn name(&self) -> String {
         match self {
-            Violation::Misread(_, misread) => misread.kind.name().to_owned(),
+            Violation::Misread(_, misread) => misread.kind.anomaly_kind().name().to_owned(),
             Violation::Cycle(cycle) => cycle.name(),
             Violation::NoOrder(refutation) => refutation.name.clone(),
         }

@@ -58,12 +58,12 @@ impl<C> Witness<'_, C> {
         self.members.iter().map(|(operation, _)| operation)
     }
 
-    /// Builds an anomaly called `name` with all operations of the witness; `sentence` explains it
+    /// Builds an anomaly of this `kind` with all operations of the witness; `sentence` explains it
     /// by their labels.
-    pub(crate) fn anomaly(&self, name: &str, sentence: &str) -> Anomaly {
+    pub(crate) fn anomaly(&self, kind: AnomalyKind, sentence: &str) -> Anomaly {
         let cast = self.cast();
-        Anomaly::named(
-            name,
+        Anomaly::new(
+            kind,
             self.members.first().and_then(|(operation, _)| operation.key.clone()),
             cast.witness(),
             format!("{} {sentence}", cast.introduction()),
@@ -176,5 +176,5 @@ fn unnamed<M: Model>(
         stop.unwrap_or_default(),
         if minimal { " Leave out any one of them, and an order exists." } else { "" },
     );
-    witness.anomaly(AnomalyKind::NotLinearizable.name(), &sentence)
+    witness.anomaly(AnomalyKind::NotLinearizable, &sentence)
 }

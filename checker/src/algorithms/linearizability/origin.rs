@@ -67,13 +67,13 @@ fn writers<'l>(
 fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly {
     let others = || writers(ledger, entries, value).filter(|number| *number != read);
     let future = others().find(|number| !ledger.was_declined(ledger.entry(*number)));
-    let (name, culprit) = match (future, others().next()) {
-        (Some(writer), _) => (AnomalyKind::ReadFromFuture.name(), Some(writer)),
-        (None, Some(writer)) => (AnomalyKind::AbortedRead.name(), Some(writer)),
+    let (kind, culprit) = match (future, others().next()) {
+        (Some(writer), _) => (AnomalyKind::ReadFromFuture, Some(writer)),
+        (None, Some(writer)) => (AnomalyKind::AbortedRead, Some(writer)),
         (None, None) if *ledger.function(ledger.entry(read)) == crate::Function::Cas => {
-            (AnomalyKind::CasOfValueNeverWritten.name(), None)
+            (AnomalyKind::CasOfValueNeverWritten, None)
         }
-        (None, None) => (AnomalyKind::ReadOfValueNeverWritten.name(), None),
+        (None, None) => (AnomalyKind::ReadOfValueNeverWritten, None),
     };
     let read = ledger.operation(read);
     let culprit = culprit.map(|number| ledger.operation(number));
@@ -98,12 +98,7 @@ fn accuse(ledger: &Ledger, entries: &[u32], read: u32, value: Datum) -> Anomaly 
             shown_by(&read, &value)
         ),
     };
-    Anomaly::named(
-        name,
-        read.key.clone(),
-        cast.witness(),
-        format!("{} {then}", cast.introduction()),
-    )
+    Anomaly::new(kind, read.key.clone(), cast.witness(), format!("{} {then}", cast.introduction()))
 }
 
 /// Describes the reply of a read; for an operation with an empty reply, `value` itself.

@@ -24,8 +24,8 @@ struct Sight<'h> {
     elements: Vec<i64>,
 }
 
-/// The anomaly's name, its operations, and a sentence that explains them by their labels.
-type Pattern<'h> = (&'static str, Vec<&'h Operation>, String);
+/// The anomaly's kind, its operations, and a sentence that explains them by their labels.
+type Pattern<'h> = (AnomalyKind, Vec<&'h Operation>, String);
 
 /// Returns the named anomaly that `witness` shows, if any. Each operation comes with its reply,
 /// reduced to elements of the witness.
@@ -45,15 +45,15 @@ pub(crate) fn name(witness: &[(&Operation, Option<Value>)]) -> Option<Anomaly> {
         })
         .collect();
     let cast = LabelledOperations::new(witness.iter().map(|(operation, _)| *operation));
-    let (name, members, sentence) = stale(&adds, &sights, &cast)
+    let (kind, members, sentence) = stale(&adds, &sights, &cast)
         .or_else(|| inverted(&adds, &sights, &cast))
         .or_else(|| reordered(&adds, &sights, &cast))
         .or_else(|| incomparable(&adds, &sights, &cast))?;
     // A pattern that needs only some of the operations would be a smaller witness than the one
     // given.
     (members.len() == witness.len()).then(|| {
-        Anomaly::named(
-            name,
+        Anomaly::new(
+            kind,
             members[0].key.clone(),
             cast.witness(),
             format!("{} {sentence}", cast.introduction()),
@@ -82,7 +82,7 @@ fn stale<'h>(
                     add = cast.label(add),
                     read = cast.label(sight.read),
                 );
-                return Some((AnomalyKind::StaleRead.name(), vec![add, sight.read], sentence));
+                return Some((AnomalyKind::StaleRead, vec![add, sight.read], sentence));
             }
         }
     }
@@ -107,7 +107,7 @@ fn inverted<'h>(
                         old = cast.label(old.read),
                     );
                     return Some((
-                        AnomalyKind::NewOldInversion.name(),
+                        AnomalyKind::NewOldInversion,
                         vec![add, new.read, old.read],
                         sentence,
                     ));
@@ -135,11 +135,7 @@ fn reordered<'h>(
                     cast.before(early, late),
                     cast.label(sight.read),
                 );
-                return Some((
-                    AnomalyKind::ReorderedAdds.name(),
-                    vec![early, late, sight.read],
-                    sentence,
-                ));
+                return Some((AnomalyKind::ReorderedAdds, vec![early, late, sight.read], sentence));
             }
         }
     }
@@ -166,7 +162,7 @@ fn incomparable<'h>(
                 y_add = cast.label(y_add),
             );
             let members = vec![*x_add, *y_add, one.read, two.read];
-            return Some((AnomalyKind::IncomparableReads.name(), members, sentence));
+            return Some((AnomalyKind::IncomparableReads, members, sentence));
         }
     }
     None

@@ -132,7 +132,7 @@ fn thin_air_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     let failed = ledger.entries().iter().position(writes).map(|number| number as u32);
     let step = registers.steps.binary_search_by_key(&read, |step| step.entry);
     let step = step.expect("every read with a reply is a step") as u32;
-    telling::anomaly_beside(registers, AnomalyKind::ThinAirRead.name(), [step], failed, |telling| {
+    telling::anomaly_beside(registers, AnomalyKind::ThinAirRead, [step], failed, |telling| {
         let reader = telling.label(step);
         match failed.map(|failed| telling.label_of_entry(failed)) {
             Some(failed) => format!(
@@ -148,7 +148,7 @@ fn thin_air_read(registers: &Registers<'_>, read: u32) -> Anomaly {
 
 /// Explains steps that cause themselves.
 pub(crate) fn cyclic_co(registers: &Registers<'_>, Cycle(cycle): &Cycle) -> Anomaly {
-    telling::anomaly(registers, AnomalyKind::CyclicCO.name(), cycle.iter().copied(), |telling| {
+    telling::anomaly(registers, AnomalyKind::CyclicCO, cycle.iter().copied(), |telling| {
         let (first, last) = (cycle[0], cycle[cycle.len() - 1]);
         if first == last {
             let label = telling.label(first);
@@ -169,20 +169,15 @@ fn write_co_init_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     let key = registers.step(read).key;
     let is_goal = |step: u32| registers.step(step).key == key && registers.step(step).writes;
     let path = path(registers, read, is_goal).expect("the walk met a write in its past");
-    telling::anomaly(
-        registers,
-        AnomalyKind::WriteCOInitRead.name(),
-        path.iter().copied(),
-        |telling| {
-            let (write, reader) = (telling.label(path[0]), telling.label(read));
-            format!(
-                "Then {}. So {write} is in the past of {reader}. However {reader} returned {}, the \
+    telling::anomaly(registers, AnomalyKind::WriteCOInitRead, path.iter().copied(), |telling| {
+        let (write, reader) = (telling.label(path[0]), telling.label(read));
+        format!(
+            "Then {}. So {write} is in the past of {reader}. However {reader} returned {}, the \
              key's initial value: a contradiction.",
-                telling.causes(&path),
-                telling.value(read)
-            )
-        },
-    )
+            telling.causes(&path),
+            telling.value(read)
+        )
+    })
 }
 
 /// Explains a read of an overwritten value. `between` are the writes known to come after the one
@@ -199,7 +194,7 @@ fn write_co_read(
     let kept_to_lost =
         path(registers, lost, |step| step == kept).expect("the lost write follows the kept one");
     let steps = kept_to_lost.iter().chain(&lost_to_read).copied();
-    telling::anomaly(registers, AnomalyKind::WriteCORead.name(), steps, |telling| {
+    telling::anomaly(registers, AnomalyKind::WriteCORead, steps, |telling| {
         let (kept_label, lost_label, reader) =
             (telling.label(kept), telling.label(lost), telling.label(read));
         let through: Vec<u32> = kept_to_lost.iter().chain(&lost_to_read[1..]).copied().collect();
@@ -268,7 +263,7 @@ impl<'r, 'l> Conflicts<'r, 'l> {
             })
             .collect();
         let steps = cycle.iter().chain(proofs.iter().flatten().flatten()).copied();
-        telling::anomaly(self.registers, AnomalyKind::CyclicCF.name(), steps, |telling| {
+        telling::anomaly(self.registers, AnomalyKind::CyclicCF, steps, |telling| {
             let mut told: Vec<String> = edges
                 .iter()
                 .zip(&proofs)

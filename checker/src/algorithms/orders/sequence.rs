@@ -59,31 +59,26 @@ fn without_order(registers: &Registers<'_>, budget: &Budget, meter: &mut Meter) 
         }
     });
     let fewest = sourced(registers, &fewest);
-    telling::anomaly(
-        registers,
-        AnomalyKind::NoSequentialOrder.name(),
-        fewest.iter().copied(),
-        |telling| {
-            let sources = fewest.iter().filter_map(|read| match registers.step(*read).reads {
-                Source::Of(write) => Some((write, *read)),
-                _ => None,
-            });
-            let sessions = fewest.iter().filter_map(|second| {
-                let before = |first: &&u32| registers.is_session_order(**first, *second);
-                Some((*fewest.iter().rfind(before)?, *second))
-            });
-            let mut edges: Vec<(u32, u32)> = sessions.chain(sources).collect();
-            edges.sort_unstable();
-            edges.dedup();
-            let causes: Vec<String> =
-                edges.iter().map(|(first, second)| telling.cause(*first, *second)).collect();
-            format!(
-                "Then {}. However every order in which that holds has another write of the same key \
+    telling::anomaly(registers, AnomalyKind::NoSequentialOrder, fewest.iter().copied(), |telling| {
+        let sources = fewest.iter().filter_map(|read| match registers.step(*read).reads {
+            Source::Of(write) => Some((write, *read)),
+            _ => None,
+        });
+        let sessions = fewest.iter().filter_map(|second| {
+            let before = |first: &&u32| registers.is_session_order(**first, *second);
+            Some((*fewest.iter().rfind(before)?, *second))
+        });
+        let mut edges: Vec<(u32, u32)> = sessions.chain(sources).collect();
+        edges.sort_unstable();
+        edges.dedup();
+        let causes: Vec<String> =
+            edges.iter().map(|(first, second)| telling.cause(*first, *second)).collect();
+        format!(
+            "Then {}. However every order in which that holds has another write of the same key \
              between a read and what it returned: a contradiction.",
-                causes.join("; ")
-            )
-        },
-    )
+            causes.join("; ")
+        )
+    })
 }
 
 /// Returns those of `part` whose sources are also in it, applied repeatedly until nothing changes.

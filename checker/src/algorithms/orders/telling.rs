@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use hashbrown::HashSet;
 
+use crate::AnomalyKind;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, enumerate, shorten};
@@ -18,22 +19,22 @@ pub(crate) struct Telling<'t, 'l> {
     cast: LabelledOperations<'t>,
 }
 
-/// Builds the anomaly `name` from `steps`; `because` returns the explanation that follows their
+/// Builds an anomaly of this `kind` from `steps`; `because` returns the explanation that follows their
 /// introduction. For unanswered steps, the operations that read from them are added, to prove that
 /// they happened.
 pub(crate) fn anomaly(
     registers: &Registers<'_>,
-    name: &str,
+    kind: AnomalyKind,
     steps: impl IntoIterator<Item = u32>,
     because: impl FnOnce(&Telling<'_, '_>) -> String,
 ) -> Anomaly {
-    anomaly_beside(registers, name, steps, None, because)
+    anomaly_beside(registers, kind, steps, None, because)
 }
 
 /// Builds an anomaly like [`anomaly`], with an additional entry that is no step because it failed.
 pub(crate) fn anomaly_beside(
     registers: &Registers<'_>,
-    name: &str,
+    kind: AnomalyKind,
     steps: impl IntoIterator<Item = u32>,
     failed: Option<u32>,
     because: impl FnOnce(&Telling<'_, '_>) -> String,
@@ -54,7 +55,7 @@ pub(crate) fn anomaly_beside(
         format!("{crashed} happened, because {reader} read from it.")
     }));
     sentences.push(because(&telling));
-    Anomaly::named(name, key, witness, sentences.join(" "))
+    Anomaly::new(kind, key, witness, sentences.join(" "))
 }
 
 /// Returns the reads that prove that unanswered `steps` happened: for each, a chain of readers up

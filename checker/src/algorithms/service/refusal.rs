@@ -40,8 +40,8 @@ pub(crate) fn answered_without_majority(sides: &Sides<'_>) -> Option<Anomaly> {
         answered(asked),
         count(asked.len(), "operation"),
     );
-    let name = AnomalyKind::AnswerWithoutMajority.name().to_owned();
-    Some(Anomaly::named(name, first.key.clone(), cast.witness(), because))
+    let kind = AnomalyKind::AnswerWithoutMajority;
+    Some(Anomaly::new(kind, first.key.clone(), cast.witness(), because))
 }
 
 /// Returns the first read of `key` that shows an update which a side without a majority had failed.
@@ -107,8 +107,8 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
             count(self.asked.len(), "operation"),
             answered(&self.asked),
         );
-        let name = AnomalyKind::AvailabilityViolation.name().to_owned();
-        Some(Anomaly::named(name, first.key.clone(), cast.witness(), because))
+        let kind = AnomalyKind::AvailabilityViolation;
+        Some(Anomaly::new(kind, first.key.clone(), cast.witness(), because))
     }
 }
 

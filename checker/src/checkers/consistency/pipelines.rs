@@ -150,7 +150,7 @@ fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>,
             let because = format!(
                 "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
             );
-            return Err(anomaly(AnomalyKind::WrongPipelinedReply.name(), &[pipeline], because));
+            return Err(anomaly(AnomalyKind::WrongPipelinedReply, &[pipeline], because));
         }
     }
     Ok(Some(map.get(READ_KEY)))
@@ -161,12 +161,12 @@ fn lost(pipeline: &Operation, left: &str, read: &Operation) -> Anomaly {
     let because = format!(
         "Every command was acknowledged, and they leave {left} in {READ_KEY}. In the end {node} holds something else."
     );
-    anomaly(AnomalyKind::LostAcknowledgedWrite.name(), &[pipeline, read], because)
+    anomaly(AnomalyKind::LostAcknowledgedWrite, &[pipeline, read], because)
 }
 
-fn anomaly(name: &str, witness: &[&Operation], because: String) -> Anomaly {
-    let (name, key) = (name.to_owned(), witness[0].key.clone());
-    Anomaly::named(name, key, witness.iter().copied().cloned().collect(), because)
+fn anomaly(kind: AnomalyKind, witness: &[&Operation], because: String) -> Anomaly {
+    let key = witness[0].key.clone();
+    Anomaly::new(kind, key, witness.iter().copied().cloned().collect(), because)
 }
 
 /// What the keys of one pipeline hold.

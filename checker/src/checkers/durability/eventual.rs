@@ -120,7 +120,7 @@ fn check_set(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
         for &element in elements {
             if first_adds.get(&element).is_none_or(|line| *line > act.entry.completed) {
                 let phantom = act.value(element);
-                report.add(AnomalyKind::ReadOfValueNeverWritten.name(), [act.entry], |[read]| {
+                report.add(AnomalyKind::ReadOfValueNeverWritten, [act.entry], |[read]| {
                     format!("Then {read} returned {phantom}. However no operation can have added it by then")
                 });
             } else if !act.is_final() {
@@ -142,7 +142,7 @@ fn known_elements_are_read(
         return;
     };
     let element = read.value(*element);
-    report.add(AnomalyKind::LostElement.name(), [proof, read.entry], |[proof, read]| {
+    report.add(AnomalyKind::LostElement, [proof, read.entry], |[proof, read]| {
         format!(
             "Then {proof} was acknowledged before {read} began, and nothing removes {element}. \
              However {read} misses {element} in the quiescent cluster"

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::values::operation;
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Finding};
 use crate::histories::prose::{LabelledOperations, grouped};
 use crate::history::History;
@@ -41,11 +42,11 @@ impl<'h> Report<'h> {
     /// Adds an anomaly. `explain` receives the labels of `entries`, and returns the contradiction.
     pub(crate) fn add<const N: usize>(
         &mut self,
-        name: &str,
+        kind: AnomalyKind,
         entries: [&Entry; N],
         explain: impl Fn([&str; N]) -> String,
     ) {
-        self.add_many(name, &entries, &|labels| {
+        self.add_many(kind, &entries, &|labels| {
             explain(labels.try_into().expect("each entry has a label"))
         });
     }
@@ -53,23 +54,31 @@ impl<'h> Report<'h> {
     /// Adds an anomaly whose counterexample has any number of operations.
     pub(super) fn add_many(
         &mut self,
+        kind: AnomalyKind,
+        entries: &[&Entry],
+        explain: &dyn Fn(&[&str]) -> String,
+    ) {
+        self.add_named(kind, kind.name(), entries, explain);
+    }
+
+    /// Adds an anomaly whose `name` is more specific than its `kind`. A key gets one of each kind.
+    pub(super) fn add_named(
+        &mut self,
+        kind: AnomalyKind,
         name: &str,
         entries: &[&Entry],
         explain: &dyn Fn(&[&str]) -> String,
     ) {
-        if self.anomalies.iter().any(|anomaly| anomaly.name == name) {
+        if self.anomalies.iter().any(|anomaly| anomaly.kind == kind) {
             return;
         }
         let operations: Vec<_> =
             entries.iter().map(|entry| operation(self.ledger, entry)).collect();
         let labelled = LabelledOperations::new(&operations);
         let labels: Vec<_> = operations.iter().map(|operation| labelled.label(operation)).collect();
-        self.anomalies.push(Anomaly::named(
-            name,
-            None,
-            labelled.witness(),
-            format!("{} {}: a contradiction.", labelled.introduction(), explain(&labels)),
-        ));
+        let because = format!("{} {}: a contradiction.", labelled.introduction(), explain(&labels));
+        let anomaly = Anomaly::new(kind, None, labelled.witness(), because);
+        self.anomalies.push(Anomaly { name: name.to_owned(), ..anomaly });
     }
 
     /// Whether the current key has an anomaly.

@@ -50,16 +50,16 @@ impl<'h> Writers<'h> {
         let ledger = report.ledger;
         let however = |read: &str| format!("Then {read} returned {}. However", show(ledger, value));
         match self.of(value) {
-            None => report.add(AnomalyKind::ReadOfValueNeverWritten.name(), [read], |[read]| {
+            None => report.add(AnomalyKind::ReadOfValueNeverWritten, [read], |[read]| {
                 format!("{} no operation wrote that", however(read))
             }),
             Some(write) if !write.may_have_happened() => {
-                report.add(AnomalyKind::AbortedRead.name(), [read, write], |[read, write]| {
+                report.add(AnomalyKind::AbortedRead, [read, write], |[read, write]| {
                     format!("{} its writer {write} failed", however(read))
                 });
             }
             Some(write) if read.completed < write.invoked && ledger.has_real_time() => {
-                report.add(AnomalyKind::ReadFromFuture.name(), [read, write], |[read, write]| {
+                report.add(AnomalyKind::ReadFromFuture, [read, write], |[read, write]| {
                     format!("{} its writer {write} began only afterwards", however(read))
                 });
             }

@@ -31,23 +31,20 @@ impl Checker for Elections {
 }
 
 fn anomaly(note: &ElectionTimeout) -> Anomaly {
-    let (name, claims) = if note.leaders.is_empty() {
-        (AnomalyKind::NoLeaderElected.name(), "none of them claimed to lead".to_owned())
+    let (kind, claims) = if note.leaders.is_empty() {
+        (AnomalyKind::NoLeaderElected, "none of them claimed to lead".to_owned())
     } else if note.have_leaders_changed {
         let last = note.leaders.join(" and ");
         (
-            AnomalyKind::TwoLeaders.name(),
+            AnomalyKind::TwoLeaders,
             format!("it had changing rivals (last {last}) and no single leader"),
         )
     } else {
-        (
-            AnomalyKind::TwoLeaders.name(),
-            format!("{} each claimed to lead", note.leaders.join(" and ")),
-        )
+        (AnomalyKind::TwoLeaders, format!("{} each claimed to lead", note.leaders.join(" and ")))
     };
     let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
-    Anomaly::named(
-        name,
+    Anomaly::new(
+        kind,
         None,
         Vec::new(),
         format!(

@@ -3,7 +3,6 @@
 use checker::Reason;
 use workloads::Protocol;
 
-use super::locate::Step;
 use super::{Suite, ValidationError, steps};
 
 /// Whether a subprocess client has local reads shows only in the run.

@@ -197,7 +197,7 @@ fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Signature) -> Vec<An
     let of_checker = findings.iter().filter(|finding| finding.checker == kind.checker);
     let anomalies = of_checker.flat_map(|finding| &finding.anomalies);
     let mut alike: Vec<Anomaly> =
-        anomalies.filter(|anomaly| anomaly.name == kind.anomaly).cloned().collect();
+        anomalies.filter(|anomaly| kind.has_name_of(anomaly)).cloned().collect();
     let new: BTreeSet<_> =
         unlisted.iter().flat_map(|it| &it.anomalies).map(|it| &it.because).collect();
     alike.sort_by_key(|anomaly| (!new.contains(&anomaly.because), anomaly.witness.len()));

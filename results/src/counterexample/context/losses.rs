@@ -13,8 +13,7 @@ use super::KeyContext;
 use crate::text::table::Table;
 use crate::text::{printable, quantity};
 
-const LOSSES: [&str; 2] =
-    [AnomalyKind::LostAcknowledgedWrite.name(), AnomalyKind::LostElement.name()];
+const LOSSES: [AnomalyKind; 2] = [AnomalyKind::LostAcknowledgedWrite, AnomalyKind::LostElement];
 const ROWS_MAX: usize = 12;
 
 /// The lost updates of a run, in groups. Each key counts with the update of its counterexample.
@@ -120,7 +119,7 @@ fn last_read(anomaly: &Anomaly) -> Option<&Operation> {
 }
 
 fn is_final_loss(anomaly: &Anomaly) -> bool {
-    LOSSES.contains(&&*anomaly.name)
+    LOSSES.contains(&anomaly.kind)
         && last_read(anomaly).is_some_and(|it| it.f == Function::ReadReplica)
 }
 

@@ -20,11 +20,8 @@ use self::reads::{Reads, is_read, stored};
 use super::anomalies::{ON_A_PAGE, Selection};
 
 /// The anomalies in which a read has missed an acknowledged update.
-pub(super) const MISSED_UPDATES: [&str; 3] = [
-    AnomalyKind::StaleRead.name(),
-    AnomalyKind::LostAcknowledgedWrite.name(),
-    AnomalyKind::LostElement.name(),
-];
+pub(super) const MISSED_UPDATES: [AnomalyKind; 3] =
+    [AnomalyKind::StaleRead, AnomalyKind::LostAcknowledgedWrite, AnomalyKind::LostElement];
 const INDETERMINATE_MAX: usize = 4;
 
 /// What happened to the key of a counterexample between its last good read and the violation.
@@ -80,7 +77,7 @@ impl KeyContext {
         let mut indeterminate = indeterminate_updates(operations, update, since, first_bad);
         let indeterminate_omitted = indeterminate.len().saturating_sub(INDETERMINATE_MAX);
         indeterminate.drain(..indeterminate_omitted);
-        let is_missed = MISSED_UPDATES.contains(&&*anomaly.name)
+        let is_missed = MISSED_UPDATES.contains(&anomaly.kind)
             && last.node.is_some()
             && reads.bad.iter().any(|it| it.invoked == last.invoked);
         // Ordinary reads do not show which replicas have the update.

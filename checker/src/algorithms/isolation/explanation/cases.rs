@@ -19,7 +19,7 @@ const CASES_SHOWN: usize = 12;
 
 /// Explains `refutation`, which is about transactions of `table`.
 pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
-    let (Refutation { level, cases, name, .. }, part) = (refutation, table.part(&refutation.txns));
+    let (Refutation { level, cases, kind, .. }, part) = (refutation, table.part(&refutation.txns));
     let keys = cases.iter().flatten().flat_map(|fact| match &fact.ground {
         Some(OrderReason::Implied(cause)) => [fact.key, cause.key],
         _ => [fact.key, None],
@@ -29,7 +29,7 @@ pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
     let whole: Vec<Operation> = (0..part.len()).map(|txn| part.operation(txn)).collect();
     let operations: Vec<Operation> = whole.iter().map(|it| only_on(&keys, it.clone())).collect();
     let note = if operations == whole { "" } else { " Steps on other keys are not shown." };
-    Witness::tell_of(&part, &operations, name.clone(), |witness| {
+    Witness::tell_of(&part, &operations, *kind, |witness| {
         let (text, edges) = match &cases[..] {
             [] => (
                 format!(

@@ -11,6 +11,7 @@ use super::cycle::{Class, Cycle, Shape};
 use super::graph::Link;
 use super::table::{Key, Table, Txn};
 use super::violation::Violation;
+use crate::AnomalyKind;
 use crate::finding::{Anomaly, Dependency};
 use crate::histories::prose::LabelledOperations;
 use crate::histories::prose::steps::{self, shown};
@@ -29,24 +30,24 @@ impl Witness<'_> {
     fn tell(
         table: &Table<'_>,
         txns: impl IntoIterator<Item = Txn>,
-        name: String,
+        kind: AnomalyKind,
         tell: impl FnOnce(&Witness<'_>) -> (String, Vec<Dependency>),
     ) -> Anomaly {
         let operations: Vec<Operation> = txns.into_iter().map(|txn| table.operation(txn)).collect();
-        Witness::tell_of(table, &operations, name, tell)
+        Witness::tell_of(table, &operations, kind, tell)
     }
 
     /// Calls `tell` with the witness of `operations`, and returns the anomaly that it describes.
     fn tell_of(
         table: &Table<'_>,
         operations: &[Operation],
-        name: String,
+        kind: AnomalyKind,
         tell: impl FnOnce(&Witness<'_>) -> (String, Vec<Dependency>),
     ) -> Anomaly {
         let witness = Witness { table, labelled: LabelledOperations::new(operations) };
         let (reason, cycle) = tell(&witness);
         let because = format!("{} {reason}", witness.labelled.introduction());
-        Anomaly { cycle, ..Anomaly::named(name, None, witness.labelled.witness(), because) }
+        Anomaly { cycle, ..Anomaly::new(kind, None, witness.labelled.witness(), because) }
     }
 
     fn label(&self, txn: Txn) -> &str {
@@ -103,8 +104,8 @@ pub(super) fn supporters(table: &Table<'_>, link: Link) -> Vec<Txn> {
 
 /// Explains `violation`, which is one of `table`.
 pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
-    let name = violation.name();
-    match violation {
+    let kind = violation.kind();
+    let anomaly = match violation {
         Violation::Misread(key, misread) => {
             let key = &table.keys[*key];
             let txns = misread.others.iter().copied().chain([misread.reader]);
@@ -112,7 +113,7 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
             let database = key.database.map(|database| table.ledger.words().str(database));
             let prefix = database.map(|database| format!("{database}:")).unwrap_or_default();
             let key = Some(prefix + &bare_name(table, key));
-            Anomaly { key, ..Witness::tell(table, txns, name, tell) }
+            Anomaly { key, ..Witness::tell(table, txns, kind, tell) }
         }
         Violation::Cycle(cycle) => {
             let mut members: Vec<Txn> = cycle.transactions().collect();
@@ -120,13 +121,14 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
             let reasons = Reason::of_all(table, &members, cycle.links());
             let sources = reasons.iter().map(Reason::source);
             let txns = sources.chain(reasons.iter().flat_map(Reason::supporters));
-            Witness::tell(table, txns, name, |witness| {
+            Witness::tell(table, txns, kind, |witness| {
                 let edges = reasons.iter().map(|reason| reason.tell(witness)).collect();
                 tell_cycle(witness, edges, &meaning(cycle))
             })
         }
         Violation::NoOrder(refutation) => cases::explain(table, refutation),
-    }
+    };
+    Anomaly { name: violation.name(), ..anomaly }
 }
 
 fn tell_cycle(

@@ -28,7 +28,7 @@ impl<'h> QueueHistory<'h> {
                 let sentence = format!(
                     "Then {value} was enqueued once. However it was dequeued 2 times: a contradiction."
                 );
-                witness.anomaly(AnomalyKind::DoubleDequeue.name(), &sentence)
+                witness.anomaly(AnomalyKind::DoubleDequeue, &sentence)
             }
             Violation::Overtaking { enqueue, dequeue } => {
                 self.explain_blocked(ledger, Some(enqueue), dequeue)
@@ -71,18 +71,18 @@ impl<'h> QueueHistory<'h> {
             || "finds the queue empty".to_owned(),
             |enqueue| format!("takes the value that {} adds behind it", label(enqueue)),
         );
-        let name = match blockers[..] {
+        let kind = match blockers[..] {
             [blocker] if enqueue.is_some() && blocker.delivery().is_some() => {
-                AnomalyKind::ReorderedDequeue.name()
+                AnomalyKind::ReorderedDequeue
             }
-            [_] => AnomalyKind::LostElement.name(),
-            _ => AnomalyKind::NotLinearizable.name(),
+            [_] => AnomalyKind::LostElement,
+            _ => AnomalyKind::NotLinearizable,
         };
         let (reasons, dequeue) = (reasons.join("; "), label(dequeue));
         let sentence = format!(
             "Then {reasons}. However, within that time {dequeue} {result}: a contradiction."
         );
-        witness.anomaly(name, &sentence)
+        witness.anomaly(kind, &sentence)
     }
 
     /// Returns the fewest values of which one is certainly queued at each line from `line` to

@@ -58,7 +58,7 @@ fn double(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         "Then {value} was enqueued {times}. However it was dequeued {} times: a contradiction.",
         takes.len()
     );
-    Some(witness.anomaly(AnomalyKind::DoubleDequeue.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::DoubleDequeue, &sentence))
 }
 
 fn reordered(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
@@ -80,7 +80,7 @@ fn reordered(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
                 late.argument,
                 cast.before(late_taken, early_taken),
             );
-            witness.anomaly(AnomalyKind::ReorderedDequeue.name(), &sentence)
+            witness.anomaly(AnomalyKind::ReorderedDequeue, &sentence)
         })
     };
     told(a, a_taken, b, b_taken).or_else(|| told(b, b_taken, a, a_taken))
@@ -114,7 +114,7 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
                 cast.label(taken),
                 other.argument,
             );
-            return Some(witness.anomaly(AnomalyKind::ReorderedDequeue.name(), &sentence));
+            return Some(witness.anomaly(AnomalyKind::ReorderedDequeue, &sentence));
         }
         [empty] if empty.reply().is_some_and(crate::Value::is_nil) && put.precedes(empty) => {
             format!(
@@ -137,7 +137,7 @@ fn lost(witness: &Witness<'_, queue::Call>) -> Option<Anomaly> {
         ),
         _ => return None,
     };
-    Some(witness.anomaly(AnomalyKind::LostElement.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement, &sentence))
 }
 
 impl Explained for Lock {
@@ -145,7 +145,7 @@ impl Explained for Lock {
         let only = |f: Function| witness.operations().all(|operation| operation.f == f);
         if witness.members.len() == 1 && only(Function::Release) {
             let sentence = "However its client did not hold the lock: a contradiction.";
-            return Some(witness.anomaly(AnomalyKind::ReleaseOfUnheldLock.name(), sentence));
+            return Some(witness.anomaly(AnomalyKind::ReleaseOfUnheldLock, sentence));
         }
         let acquires: Vec<&(Operation, _)> =
             witness.members.iter().filter(|(o, _)| o.f == Function::Acquire).collect();
@@ -167,6 +167,6 @@ impl Explained for Lock {
             one = cast.label(one),
             two = cast.label(two),
         );
-        Some(witness.anomaly(AnomalyKind::LockHeldTwice.name(), &sentence))
+        Some(witness.anomaly(AnomalyKind::LockHeldTwice, &sentence))
     }
 }

@@ -45,13 +45,13 @@ impl Explained for Counter {
         let [(read, interval, sum)] = reads.collect::<Vec<_>>()[..] else { return None };
         let (least, most) = bounds(&witness.members, interval);
         let initial = i128::from(self.initial);
-        let (name, bound) = if sum < least {
+        let (kind, bound) = if sum < least {
             if let Some(fewer) = fewest_below(witness, interval, sum) {
                 return self.named(&fewer);
             }
-            (AnomalyKind::CounterBelowItsAdds.name(), format!("at least {}", least + initial))
+            (AnomalyKind::CounterBelowItsAdds, format!("at least {}", least + initial))
         } else if sum > most {
-            (AnomalyKind::CounterAboveItsAdds.name(), format!("at most {}", most + initial))
+            (AnomalyKind::CounterAboveItsAdds, format!("at most {}", most + initial))
         } else {
             return None;
         };
@@ -69,7 +69,7 @@ impl Explained for Counter {
             cast.label(read),
             sum + initial,
         );
-        Some(witness.anomaly(name, &sentence))
+        Some(witness.anomaly(kind, &sentence))
     }
 }
 

@@ -77,7 +77,7 @@ fn lost_update(witness: &Witness<'_, register::Call>) -> Option<Anomaly> {
         two = cast.label(two),
         value = witness.ledger.value(value),
     );
-    Some(witness.anomaly(AnomalyKind::LostUpdate.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::LostUpdate, &sentence))
 }
 
 impl Explained for Set {

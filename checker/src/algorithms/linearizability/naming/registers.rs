@@ -175,18 +175,17 @@ impl OverwrittenRead<'_> {
             if reader.f == Function::Read { "returned" } else { "found" },
             value.unwrap_or_default(),
         );
-        let (name, key) = (self.name().to_owned(), reader.key.clone());
-        Anomaly::named(name, key, cast.witness(), because)
+        Anomaly::new(self.kind(), reader.key.clone(), cast.witness(), because)
     }
 
-    fn name(&self) -> &'static str {
+    fn kind(&self) -> AnomalyKind {
         let is_known = |source: Seen<'_>| source.returned < self.between.returned;
         match self.reader.call {
-            Call::Cas(..) => AnomalyKind::LostUpdate.name(),
+            Call::Cas(..) => AnomalyKind::LostUpdate,
             _ if !is_read(&self.between.call) || self.source.is_some_and(is_known) => {
-                AnomalyKind::StaleRead.name()
+                AnomalyKind::StaleRead
             }
-            _ => AnomalyKind::NewOldInversion.name(),
+            _ => AnomalyKind::NewOldInversion,
         }
     }
 }

@@ -73,7 +73,7 @@ fn missing(
         append = cast.label(append),
         read = cast.label(read),
     );
-    Some(witness.anomaly(AnomalyKind::StaleRead.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::StaleRead, &sentence))
 }
 
 fn duplicated(
@@ -94,7 +94,7 @@ fn duplicated(
         cast.label(read),
         piece = witness.ledger.value(*piece),
     );
-    Some(witness.anomaly(AnomalyKind::DuplicatedAppend.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::DuplicatedAppend, &sentence))
 }
 
 fn reordered(
@@ -118,14 +118,14 @@ fn reordered(
         witness.ledger.value(*two),
         witness.ledger.value(*one),
     );
-    Some(witness.anomaly(AnomalyKind::ReorderedAppends.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::ReorderedAppends, &sentence))
 }
 
 fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) -> Option<Anomaly> {
     let [(one, shown), (two, other)] = sights else { return None };
     let cast = witness.cast();
     let (one, two) = (*one, *two);
-    let (name, sentence) = if shown.starts_with(other) && one.precedes(two) {
+    let (kind, sentence) = if shown.starts_with(other) && one.precedes(two) {
         let sentence = format!(
             "Then what {} shows came before {}, because {}. However {} shows less: a contradiction.",
             cast.label(one),
@@ -133,7 +133,7 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.before(one, two),
             cast.label(two),
         );
-        (AnomalyKind::NewOldInversion.name(), sentence)
+        (AnomalyKind::NewOldInversion, sentence)
     } else if !shown.starts_with(other) && !other.starts_with(shown) {
         let sentence = format!(
             "Then of {} and {} one comes before the other, and what it shows stays at the beginning. \
@@ -141,9 +141,9 @@ fn incomparable(witness: &Witness<'_, key_value::Call>, sights: &[Sight<'_>]) ->
             cast.label(one),
             cast.label(two),
         );
-        (AnomalyKind::IncomparableReads.name(), sentence)
+        (AnomalyKind::IncomparableReads, sentence)
     } else {
         return None;
     };
-    Some(witness.anomaly(name, &sentence))
+    Some(witness.anomaly(kind, &sentence))
 }

@@ -26,8 +26,8 @@ use crate::model::UnorderedQueue;
 use crate::model::unordered_queue::Call;
 use crate::search::Interval;
 
-/// The name of the anomaly in which a value is dequeued too often.
-pub(crate) const DOUBLE_DEQUEUE: &str = AnomalyKind::DoubleDequeue.name();
+/// The anomaly in which a value is dequeued too often.
+pub(crate) const DOUBLE_DEQUEUE: AnomalyKind = AnomalyKind::DoubleDequeue;
 
 type Seen<'i> = &'i Interval<Call>;
 
@@ -139,7 +139,7 @@ pub(crate) fn lost(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
         put.argument,
         drain = cast.label(drain),
     );
-    Some(witness.anomaly(AnomalyKind::LostElement.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement, &sentence))
 }
 
 /// Recognises an operation that found the queue empty while a value was certainly in it.
@@ -172,5 +172,5 @@ fn filled(witness: &Witness<'_, Call>) -> Option<Anomaly> {
         cast.before(put, empty),
         empty = cast.label(empty),
     );
-    Some(witness.anomaly(AnomalyKind::LostElement.name(), &sentence))
+    Some(witness.anomaly(AnomalyKind::LostElement, &sentence))
 }

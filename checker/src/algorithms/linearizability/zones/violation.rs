@@ -64,26 +64,26 @@ impl Violation {
         &self.numbers
     }
 
-    /// Returns the established name of the anomaly.
-    pub fn name(&self, ledger: &Ledger) -> &'static str {
+    /// Returns the kind of the anomaly.
+    pub fn kind(&self, ledger: &Ledger) -> AnomalyKind {
         let is = |number: u32, f: Function| *ledger.function(ledger.entry(number)) == f;
         let seen = |observer: u32, ended: u32| match (
             is(observer, Function::Read),
             is(ended, Function::Read),
         ) {
-            (false, _) => AnomalyKind::LostUpdate.name(),
-            (true, false) => AnomalyKind::StaleRead.name(),
-            (true, true) => AnomalyKind::NewOldInversion.name(),
+            (false, _) => AnomalyKind::LostUpdate,
+            (true, false) => AnomalyKind::StaleRead,
+            (true, true) => AnomalyKind::NewOldInversion,
         };
         match &self.proof {
-            Proof::Unwritten { failed: Some(_), .. } => AnomalyKind::AbortedRead.name(),
+            Proof::Unwritten { failed: Some(_), .. } => AnomalyKind::AbortedRead,
             Proof::Unwritten { finder, .. } if is(*finder, Function::Cas) => {
-                AnomalyKind::CasOfValueNeverWritten.name()
+                AnomalyKind::CasOfValueNeverWritten
             }
-            Proof::Unwritten { .. } => AnomalyKind::ReadOfValueNeverWritten.name(),
-            Proof::Future { .. } => AnomalyKind::ReadFromFuture.name(),
-            Proof::Cycle => AnomalyKind::Cycle.name(),
-            Proof::Swapped { .. } => AnomalyKind::LostUpdate.name(),
+            Proof::Unwritten { .. } => AnomalyKind::ReadOfValueNeverWritten,
+            Proof::Future { .. } => AnomalyKind::ReadFromFuture,
+            Proof::Cycle => AnomalyKind::Cycle,
+            Proof::Swapped { .. } => AnomalyKind::LostUpdate,
             Proof::Replaced { ended, reader, .. } => seen(*reader, *ended),
             Proof::Torn(torn) => seen(torn.observer, torn.ended),
         }
@@ -95,8 +95,8 @@ impl Violation {
             self.numbers.iter().map(|number| (*number, ledger.operation(*number))).collect();
         let cast = LabelledOperations::new(members.iter().map(|(_, operation)| operation));
         let telling = Telling { members: &members, cast: &cast };
-        Anomaly::named(
-            self.name(ledger),
+        Anomaly::new(
+            self.kind(ledger),
             members.first().and_then(|(_, operation)| operation.key.clone()),
             cast.witness(),
             format!("{} Then {}", cast.introduction(), telling.because(&self.proof)),

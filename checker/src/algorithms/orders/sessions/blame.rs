@@ -72,9 +72,9 @@ impl<'r, 'l> Blame<'r, 'l> {
         if let Some(circle) = &arrows.circle
             && self.is_new(circle.0[0], &[SessionGuarantee::WritesFollowReads])
         {
-            let name = SessionGuarantee::WritesFollowReads.name();
+            let kind = AnomalyKind::WritesFollowReads;
             let Anomaly { key, witness, because, .. } = cyclic_co(self.registers, circle);
-            self.push(Anomaly::named(name, key, witness, because));
+            self.push(Anomaly::new(kind, key, witness, because));
         }
     }
 
@@ -126,7 +126,7 @@ impl<'r, 'l> Blame<'r, 'l> {
             return;
         }
         let steps = [write, read].into_iter().chain(steps_of(registers, &links));
-        self.push(telling::anomaly(registers, &name(&broken), steps, |telling| {
+        self.push(joint_anomaly(registers, &broken, steps, |telling| {
             format!(
                 "Then {}. However {} returned {}, the key's initial value: a contradiction.",
                 holds(telling, write, read, &links),
@@ -144,13 +144,23 @@ fn in_order(promises: impl Iterator<Item = SessionGuarantee>) -> Vec<SessionGuar
     promises
 }
 
-fn name(promises: &[SessionGuarantee]) -> String {
-    let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
-    if names.is_empty() {
-        AnomalyKind::CyclicVersionOrder.name().to_owned()
-    } else {
-        names.join(" + ")
+/// Builds the anomaly of `steps`, named after the `promises` that are violated together.
+fn joint_anomaly(
+    registers: &Registers<'_>,
+    promises: &[SessionGuarantee],
+    steps: impl IntoIterator<Item = u32>,
+    because: impl FnOnce(&Telling<'_, '_>) -> String,
+) -> Anomaly {
+    let kind = match promises {
+        [only] => only.anomaly_kind(),
+        _ => AnomalyKind::CyclicVersionOrder,
+    };
+    let mut anomaly = telling::anomaly(registers, kind, steps, because);
+    if promises.len() > 1 {
+        let names: Vec<&str> = promises.iter().map(|promise| promise.name()).collect();
+        anomaly.name = names.join(" + ");
     }
+    anomaly
 }
 
 /// Returns the steps in `links`, with the writes that their reads returned.
@@ -224,7 +234,7 @@ fn before_initial(registers: &Registers<'_>, Fault { promise, first, read }: Fau
         _ => None,
     };
     let steps = [first, read].into_iter().chain(source);
-    telling::anomaly(registers, promise.name(), steps, |telling| {
+    telling::anomaly(registers, promise.anomaly_kind(), steps, |telling| {
         let (before, reader) = (telling.label(first), telling.label(read));
         format!(
             "Then {reader} must return what {before} {} or something newer, because {} did \
@@ -241,7 +251,7 @@ fn cyclic(registers: &Registers<'_>, promises: &[SessionGuarantee], edges: &[Edg
     let steps = edges.iter().flat_map(|Edge { arrow, way }| {
         [arrow.tail, arrow.by.0, arrow.by.1].into_iter().chain(steps_of(registers, way))
     });
-    telling::anomaly(registers, &name(promises), steps, |telling| {
+    joint_anomaly(registers, promises, steps, |telling| {
         let mut told: Vec<String> = edges.iter().map(|edge| why(telling, edge)).collect();
         let last = told.pop().unwrap_or_default();
         let then =

@@ -43,11 +43,16 @@ impl SessionGuarantee {
 
     /// Returns the guarantee's established name.
     pub fn name(self) -> &'static str {
+        self.anomaly_kind().name()
+    }
+
+    /// Returns the anomaly that violates only this guarantee.
+    pub(crate) fn anomaly_kind(self) -> AnomalyKind {
         match self {
-            SessionGuarantee::ReadYourWrites => AnomalyKind::ReadYourWrites.name(),
-            SessionGuarantee::MonotonicReads => AnomalyKind::MonotonicReads.name(),
-            SessionGuarantee::MonotonicWrites => AnomalyKind::MonotonicWrites.name(),
-            SessionGuarantee::WritesFollowReads => AnomalyKind::WritesFollowReads.name(),
+            SessionGuarantee::ReadYourWrites => AnomalyKind::ReadYourWrites,
+            SessionGuarantee::MonotonicReads => AnomalyKind::MonotonicReads,
+            SessionGuarantee::MonotonicWrites => AnomalyKind::MonotonicWrites,
+            SessionGuarantee::WritesFollowReads => AnomalyKind::WritesFollowReads,
         }
     }
 }

@@ -8,22 +8,22 @@ use crate::algorithms::isolation::amount::Amount;
 use crate::histories::prose::{count, steps};
 use crate::ledger::{Datum, Ledger};
 
-pub(super) const UNEXPECTED: &str = AnomalyKind::UnexpectedAccount.name();
+pub(super) const UNEXPECTED: AnomalyKind = AnomalyKind::UnexpectedAccount;
 
 fn name(ledger: &Ledger, account: Datum) -> String {
     steps::key(&ledger.value(account))
 }
 
-/// Returns the name of the first anomaly in the rows of `read`, and a description of what it shows.
+/// Returns the kind of the first anomaly in the rows of `read`, and a description of what it shows.
 pub(super) fn wrong_row(
     ledger: &Ledger,
     read: &BalanceRead,
     stated: Option<&BTreeSet<String>>,
-) -> Option<(&'static str, String)> {
+) -> Option<(AnomalyKind, String)> {
     let mut seen = BTreeSet::new();
     for (account, balance) in rows(ledger, read.entry) {
         if balance.is_nil() {
-            return Some((AnomalyKind::NilBalance.name(), "nil in place of a balance".to_owned()));
+            return Some((AnomalyKind::NilBalance, "nil in place of a balance".to_owned()));
         }
         let Some(account) = account else { continue };
         let name = || name(ledger, account);
@@ -34,10 +34,7 @@ pub(super) fn wrong_row(
             ));
         }
         if !seen.insert(account) {
-            return Some((
-                AnomalyKind::DuplicateAccount.name(),
-                format!("the account {} twice", name()),
-            ));
+            return Some((AnomalyKind::DuplicateAccount, format!("the account {} twice", name())));
         }
     }
     let stated = stated.map(BTreeSet::len).filter(|stated| read.accounts > *stated)?;

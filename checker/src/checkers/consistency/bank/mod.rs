@@ -82,7 +82,7 @@ impl Bank {
         let overdrawn = reads.iter().find(|read| read.lowest.is_overdrawn());
         let forbidden = overdrawn.filter(|_| self.overdrafts == Overdrafts::Forbidden);
         let negative = forbidden.map(|read| {
-            anomaly(ledger, AnomalyKind::NegativeBalance.name(), &[read], |labels| {
+            anomaly(ledger, AnomalyKind::NegativeBalance, &[read], |labels| {
                 let lowest = read.lowest;
                 format!(
                     "{} shows a balance of {lowest}, although no transfer may overdraw an account.",
@@ -129,8 +129,8 @@ impl Bank {
     /// Returns the anomaly for the first read with a wrong account or a nil balance.
     fn wrong_row(&self, ledger: &Ledger, reads: &[BalanceRead]) -> Option<Anomaly> {
         reads.iter().find_map(|read| {
-            let (name, shown) = accounts::wrong_row(ledger, read, self.setup.accounts.as_ref())?;
-            Some(anomaly(ledger, name, &[read], |labels| format!("{} shows {shown}.", labels[0])))
+            let (kind, shown) = accounts::wrong_row(ledger, read, self.setup.accounts.as_ref())?;
+            Some(anomaly(ledger, kind, &[read], |labels| format!("{} shows {shown}.", labels[0])))
         })
     }
 
@@ -148,7 +148,7 @@ impl Bank {
         let right = right.or(self.setup.total.is_none().then_some(usual));
         let witness: Vec<&BalanceRead> = [wrong].into_iter().chain(right).collect();
         let others = reads.len() - counts.get(&expected).copied().unwrap_or_default();
-        Some(anomaly(ledger, AnomalyKind::WrongTotal.name(), &witness, |labels| {
+        Some(anomaly(ledger, AnomalyKind::WrongTotal, &witness, |labels| {
             let proof = labels
                 .get(1)
                 .map_or("the bank began with".to_owned(), |right| format!("those of {right} to"));
@@ -206,15 +206,15 @@ fn unexplained_account(ledger: &Ledger, books: &Books) -> Option<Anomaly> {
 /// Returns an anomaly of `reads`. `tell` gets their labels, in the same order.
 fn anomaly(
     ledger: &Ledger,
-    name: &str,
+    kind: AnomalyKind,
     reads: &[&BalanceRead],
     tell: impl FnOnce(&[&str]) -> String,
 ) -> Anomaly {
     let reads: Vec<_> = reads.iter().map(|read| ledger.operation(read.entry)).collect();
     let cast = LabelledOperations::new(&reads);
     let labels: Vec<&str> = reads.iter().map(|read| cast.label(read)).collect();
-    Anomaly::named(
-        name,
+    Anomaly::new(
+        kind,
         reads[0].key.clone(),
         cast.witness(),
         format!("{} {}", cast.introduction(), tell(&labels)),

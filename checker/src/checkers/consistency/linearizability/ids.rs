@@ -52,7 +52,7 @@ impl Key<'_> {
             cast.label(&pair[1]),
             pair[0].reply().map(shorten).unwrap_or_default(),
         );
-        let (name, key) = (AnomalyKind::DuplicateId.name().to_owned(), pair[0].key.clone());
-        Anomaly::named(name, key, cast.witness(), because)
+        let (kind, key) = (AnomalyKind::DuplicateId, pair[0].key.clone());
+        Anomaly::new(kind, key, cast.witness(), because)
     }
 }

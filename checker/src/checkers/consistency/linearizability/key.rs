@@ -146,15 +146,16 @@ impl Key<'_> {
         let model = UnorderedQueue::of(self.ledger, self.entries);
         let ruling = self.judge_as(model);
         let KeyResult::Broken(anomalies) = &ruling.judgement else { return ruling };
-        if anomalies.iter().any(|anomaly| anomaly.name != DOUBLE_DEQUEUE) {
+        if anomalies.iter().any(|anomaly| anomaly.kind != DOUBLE_DEQUEUE) {
             return ruling;
         }
         let intervals = recorded(&UnorderedQueue, self.ledger, self.entries);
         match intervals.map(|all| lost(self.ledger, &all)) {
             Ok(Some(lost)) => Ruling::broken(lost, By::Sight),
             _ => Ruling::open(Reason::AmbiguousModel.because(format!(
-                "a value was delivered more than once ({DOUBLE_DEQUEUE}): pass -p at-least-once \
-                 if redelivery is allowed, or -m unordered-queue if it is not"
+                "a value was delivered more than once ({}): pass -p at-least-once \
+                 if redelivery is allowed, or -m unordered-queue if it is not",
+                DOUBLE_DEQUEUE.name()
             ))),
         }
     }

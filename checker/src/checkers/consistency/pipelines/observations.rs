@@ -121,5 +121,5 @@ fn violation<'o>(
     evidence.push(pipeline);
     evidence.sort_by_key(|it| it.invoked);
     evidence.dedup_by_key(|it| it.invoked);
-    anomaly(AnomalyKind::ReorderedPipeline.name(), &evidence, because)
+    anomaly(AnomalyKind::ReorderedPipeline, &evidence, because)
 }

@@ -50,7 +50,7 @@ fn explain(element: &Element<'_>, read: &Act<'_>, more: usize) -> Option<Anomaly
     let labelled = LabelledOperations::new(add.iter().chain([&known, &missed]));
     let late = labelled.label(&missed);
     let value = read.value(element.value);
-    Some(Anomaly::named(
+    Some(Anomaly::new(
         LOST,
         missed.key.clone(),
         labelled.witness(),

@@ -40,7 +40,7 @@ use crate::verdict::tally::{KeyResult, Tally};
 /// The rounds that read a set as clients do.
 pub(super) const ROUND_KINDS: [RoundKind; 2] = [RoundKind::Ordinary, RoundKind::Transactions];
 
-const LOST: &str = AnomalyKind::LostElement.name();
+const LOST: AnomalyKind = AnomalyKind::LostElement;
 
 /// Checks every element that clients added to a set.
 pub struct SetFull {
@@ -252,8 +252,8 @@ fn missed(element: &Element<'_>, more: usize, is_lost: bool) -> Option<Anomaly> 
         (false, _) => format!("However {late} misses {value}, {} later", ms(element.stale_for())),
     };
     let fate = if is_lost { "lost" } else { "stale" };
-    Some(Anomaly::named(
-        if is_lost { LOST } else { AnomalyKind::StaleRead.name() },
+    Some(Anomaly::new(
+        if is_lost { LOST } else { AnomalyKind::StaleRead },
         missed.key.clone(),
         cast.witness(),
         format!(

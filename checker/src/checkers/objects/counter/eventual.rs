@@ -9,7 +9,7 @@ use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::objects::values::show;
 
-const LOST: &str = AnomalyKind::LostUpdate.name();
+const LOST: AnomalyKind = AnomalyKind::LostUpdate;
 /// Limits the operations visited on one key while trying the subsets of the adds in doubt.
 const STEPS_MAX: usize = 1 << 20;
 /// The limit for the sums of one such subset.
@@ -23,7 +23,7 @@ pub(super) fn check(report: &mut Report<'_>, counter: &Counter<'_>) {
     let mut sums = Sums::new(INDETERMINATE_RANGES_MAX);
     if let Some(read) = first_impossible(&counter.adds, &early, &mut sums) {
         let result = show(ledger, read.entry.reply);
-        return report.add(AnomalyKind::ImpossibleSum.name(), [read.entry], |[read]| {
+        return report.add(AnomalyKind::ImpossibleSum, [read.entry], |[read]| {
             format!("Then {read} returned {result}. However no subset of the adds that had begun has that sum")
         });
     }

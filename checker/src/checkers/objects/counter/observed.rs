@@ -9,7 +9,7 @@ use crate::checkers::objects::frontier::{Frontier, Mark};
 use crate::checkers::objects::values::show;
 use crate::ledger::Entry;
 
-pub(super) const INVERSION: &str = AnomalyKind::NewOldInversion.name();
+pub(super) const INVERSION: AnomalyKind = AnomalyKind::NewOldInversion;
 
 /// How much of the indeterminate increments and decrements the reads have shown so far.
 pub(super) struct Observed<'h> {
@@ -39,7 +39,7 @@ impl<'h> Observed<'h> {
         report: &mut Report<'_>,
         counter: &Counter<'_>,
         window: &Window<'_, '_>,
-        anomaly: &str,
+        anomaly: AnomalyKind,
     ) {
         let read = window.read;
         if let Some(seen) = self.increments.reached_before(read.entry) {
@@ -79,7 +79,7 @@ pub(super) fn reads_never_fall(report: &mut Report<'_>, counter: &Counter<'_>) {
 
 fn report_inversion(
     report: &mut Report<'_>,
-    anomaly: &str,
+    anomaly: AnomalyKind,
     earlier: &Entry,
     later: &Entry,
     bound: &str,

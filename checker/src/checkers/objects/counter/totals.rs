@@ -112,18 +112,14 @@ fn adds_do_not_overlap(
     for [first, second] in adds.array_windows() {
         let reached = first.sum.low + first.own_amount;
         if sign * second.sum.low < sign * reached {
-            report.add(
-                AnomalyKind::LostUpdate.name(),
-                [first.entry, second.entry],
-                |[one, other]| {
-                    let [from, to, found] =
-                        [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
-                    format!(
-                        "Then {one} moved the counter from {from} to {to}, and no add in between \
+            report.add(AnomalyKind::LostUpdate, [first.entry, second.entry], |[one, other]| {
+                let [from, to, found] =
+                    [first.sum.low, reached, second.sum.low].map(|sum| counter.show(sum));
+                format!(
+                    "Then {one} moved the counter from {from} to {to}, and no add in between \
                      moves it back. However {other} was applied to {found}"
-                    )
-                },
-            );
+                )
+            });
         }
     }
 }

@@ -65,12 +65,12 @@ pub(super) fn for_each_read<'h>(counter: &Counter<'h>, visit: &mut dyn FnMut(&Wi
     }
 }
 
-/// `name` replaces the names of the anomalies.
+/// `kind` replaces the kinds of the anomalies.
 pub(super) fn read_is_a_possible_sum(
     report: &mut Report<'_>,
     counter: &Counter<'_>,
     window: &Window<'_, '_>,
-    name: Option<&str>,
+    kind: Option<AnomalyKind>,
 ) {
     let Window { read, due, due_sum, concurrent, indeterminate } = window;
     let rest = read.sum.shifted_by(-due_sum);
@@ -83,17 +83,17 @@ pub(super) fn read_is_a_possible_sum(
     }
     let Bounds { low, high } = concurrent.bounds().shifted_by(*due_sum);
     let (low, high) = (low + indeterminate.bounds().low, high + indeterminate.bounds().high);
-    let (own_name, possible) = if read.sum.high < low {
-        (AnomalyKind::CounterBelowItsAdds.name(), format!("was at least {}", counter.show(low)))
+    let (own_kind, possible) = if read.sum.high < low {
+        (AnomalyKind::CounterBelowItsAdds, format!("was at least {}", counter.show(low)))
     } else if read.sum.low > high {
-        (AnomalyKind::CounterAboveItsAdds.name(), format!("was at most {}", counter.show(high)))
+        (AnomalyKind::CounterAboveItsAdds, format!("was at most {}", counter.show(high)))
     } else {
-        (AnomalyKind::ImpossibleSum.name(), "could change only by whole adds".to_owned())
+        (AnomalyKind::ImpossibleSum, "could change only by whole adds".to_owned())
     };
     let moment = if read.own_amount == 0 { "" } else { " before this add" };
     let (ledger, mut entries) = (report.ledger, vec![read.entry]);
     entries.extend(due.last().map(|add| add.entry));
-    report.add_many(name.unwrap_or(own_name), &entries, &|labels| {
+    report.add_many(kind.unwrap_or(own_kind), &entries, &|labels| {
         format!(
             "Then {} began after {}{}, for a total of {}. With concurrent and indeterminate adds, \
              the counter {possible}{moment}. However the {} returned {}",

@@ -41,7 +41,7 @@ impl Checker for EtcdModel {
                 Finding::unknown(self.name(), &why.preceded_by(&format!("{requests}: ")))
             }
             Err(Stop::Invalid(violation)) => {
-                finding(violation.name).with_anomalies(vec![violation.anomaly()])
+                finding(violation.kind.name()).with_anomalies(vec![violation.anomaly()])
             }
         }
     }

@@ -7,8 +7,8 @@ use super::violation::{Checked, Violation};
 use crate::AnomalyKind;
 use crate::histories::etcd::{Operation, Range, Step};
 
-const COMPACTION: &str = AnomalyKind::WrongCompaction.name();
-const FUTURE: &str = AnomalyKind::WrongFutureRevision.name();
+const COMPACTION: AnomalyKind = AnomalyKind::WrongCompaction;
+const FUTURE: AnomalyKind = AnomalyKind::WrongFutureRevision;
 
 pub(super) fn check<'r>(index: &Index<'r>) -> Checked<'r> {
     let compactions: Vec<_> = index.operations.iter().filter_map(Compaction::of).collect();
@@ -33,7 +33,7 @@ fn revision_follows_real_time<'r>(index: &Index<'r>, operation: &'r Operation) -
     }
     let verb = if operation.is_update() { "created" } else { "found it at" };
     Err(Violation::new(
-        AnomalyKind::NonmonotonicRevision.name(),
+        AnomalyKind::NonmonotonicRevision,
         operation,
         format!("{verb} revision {revision}"),
     )
@@ -104,7 +104,7 @@ fn revisions_have_one_update<'r>(index: &Index<'r>) -> Checked<'r> {
         if let [first, second, ..] = slot.updates[..] {
             let fact = format!("revision {revision} was taken");
             return Err(Violation::new(
-                AnomalyKind::ConflictingRevisions.name(),
+                AnomalyKind::ConflictingRevisions,
                 second,
                 "got it too".to_owned(),
             )
@@ -135,7 +135,7 @@ fn revoked_leases_are_refused(operations: &[Operation]) -> Checked<'_> {
             {
                 let fact = format!("lease {} was revoked", put.lease);
                 return Err(Violation::new(
-                    AnomalyKind::RevokedLease.name(),
+                    AnomalyKind::RevokedLease,
                     operation,
                     "used it".to_owned(),
                 )

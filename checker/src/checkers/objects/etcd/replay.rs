@@ -209,17 +209,17 @@ impl<'r> Replay<'_, 'r> {
         let with = if changes.is_empty() { "" } else { " with " };
         let fact = format!("revision {revision} exists{with}{}", abbreviate(&enumerate(&changes)));
         let evidence = slot.sightings.last().map_or(mark.source, |sighting| sighting.source);
-        let name = AnomalyKind::UnexplainedRevision.name();
+        let kind = AnomalyKind::UnexplainedRevision;
         let violation = if let Some(writer) = slot.sole_writer {
             let why = if writer.call > mark.time {
                 "began after that revision"
             } else {
                 "its guard or its other steps do not fit that revision"
             };
-            Violation::new(name, writer, format!("alone writes that value, and {why}"))
+            Violation::new(kind, writer, format!("alone writes that value, and {why}"))
         } else {
             let claim = "found it, and no request that had begun can have created it";
-            Violation::new(name, mark.source, claim.to_owned())
+            Violation::new(kind, mark.source, claim.to_owned())
         };
         violation.given(Some(evidence), fact)
     }
@@ -232,12 +232,8 @@ fn update_explains_sightings<'r>(update: &'r Operation, slot: &Revision<'r>) -> 
         if !is_replayed && !explains(update.steps(), sighting) {
             let claim = format!("has {} there", abbreviate(&describe_sighting(sighting)));
             let fact = format!("revision {} was taken", update.output.revision);
-            return Err(Violation::new(
-                AnomalyKind::ConflictingRevisions.name(),
-                sighting.source,
-                claim,
-            )
-            .given(Some(Source::Request(update)), fact));
+            return Err(Violation::new(AnomalyKind::ConflictingRevisions, sighting.source, claim)
+                .given(Some(Source::Request(update)), fact));
         }
     }
     Ok(())

@@ -13,7 +13,7 @@ use crate::AnomalyKind;
 use crate::histories::etcd::{Found, Guard, Operation, Pair, Put, Range, StepType, Stored};
 use crate::histories::prose::{abbreviate, count};
 
-const GUARD: &str = AnomalyKind::WrongGuardResult.name();
+const GUARD: AnomalyKind = AnomalyKind::WrongGuardResult;
 
 /// The state of a key: `None` if it does not exist.
 pub(super) type State<'r> = Option<Record<'r>>;
@@ -125,12 +125,7 @@ impl<'r> Store<'r> {
             for key in self.leased_keys(lease) {
                 if !self.narrow(key, operation, &|state| state.is_none_or(|it| it.lease != lease)) {
                     let claim = "revoked its lease without deleting it";
-                    return Err(self.contradict(
-                        AnomalyKind::RevokedLease.name(),
-                        key,
-                        operation,
-                        claim,
-                    ));
+                    return Err(self.contradict(AnomalyKind::RevokedLease, key, operation, claim));
                 }
             }
         }
@@ -178,22 +173,22 @@ impl<'r> Store<'r> {
 
     fn delete(&mut self, operation: &'r Operation, key: &'r str, deleted: i64) -> Checked<'r> {
         if !self.narrow(key, operation, &|state| i64::from(state.is_some()) == deleted) {
-            let name = if deleted == 0 {
-                AnomalyKind::DeleteMissedValue.name()
+            let kind = if deleted == 0 {
+                AnomalyKind::DeleteMissedValue
             } else {
-                AnomalyKind::DeleteOfAbsentValue.name()
+                AnomalyKind::DeleteOfAbsentValue
             };
-            return Err(self.contradict(name, key, operation, &format!("deleted {deleted}")));
+            return Err(self.contradict(kind, key, operation, &format!("deleted {deleted}")));
         }
         self.set(key, vec![None], Some(operation));
         Ok(())
     }
 
     fn read(&mut self, operation: &'r Operation, range: &Range, found: &'r Found) -> Checked<'r> {
-        let name = match range.requested_revision() {
-            Some(_) => AnomalyKind::WrongHistoricalRead.name(),
-            None if range.end.is_empty() => AnomalyKind::WrongRead.name(),
-            None => AnomalyKind::WrongList.name(),
+        let kind = match range.requested_revision() {
+            Some(_) => AnomalyKind::WrongHistoricalRead,
+            None if range.end.is_empty() => AnomalyKind::WrongRead,
+            None => AnomalyKind::WrongList,
         };
         let pairs = found.pairs();
         let limit = if range.limit > 0 { range.limit as usize } else { usize::MAX };
@@ -202,7 +197,7 @@ impl<'r> Store<'r> {
             || !pairs.iter().all(|pair| range.contains(&pair.key))
         {
             let rule = "a read returns the keys of its range in ascending order, up to its limit";
-            let violation = Violation::new(name, operation, "did not".to_owned());
+            let violation = Violation::new(kind, operation, "did not".to_owned());
             return Err(violation.given(None, rule.to_owned()));
         }
         for pair in pairs {
@@ -210,7 +205,7 @@ impl<'r> Store<'r> {
             if !self.narrow(&pair.key, operation, &fits) {
                 let value = (!range.keys_only).then_some(&pair.value);
                 let claim = describe_pair(value, pair.mod_revision, pair.version);
-                return Err(self.contradict(name, &pair.key, operation, &format!("read {claim}")));
+                return Err(self.contradict(kind, &pair.key, operation, &format!("read {claim}")));
             }
             self.learn_version(pair);
         }
@@ -222,7 +217,7 @@ impl<'r> Store<'r> {
             due.filter(|key| returned.next_if(|pair| pair.key == *key).is_none()).collect();
         for key in omitted {
             if !self.narrow(key, operation, &|state| state.is_none()) {
-                return Err(self.contradict(name, key, operation, "did not return it"));
+                return Err(self.contradict(kind, key, operation, "did not return it"));
             }
         }
         found.count.map_or(Ok(()), |counted| self.check_count(operation, range, counted))
@@ -245,7 +240,7 @@ impl<'r> Store<'r> {
         let from = if least == most { String::new() } else { format!("{least} to ") };
         let fact =
             format!("at revision {} the range had {from}{}", self.revision, count(most, "key"));
-        Err(Violation::new(AnomalyKind::WrongCount.name(), operation, format!("counted {counted}"))
+        Err(Violation::new(AnomalyKind::WrongCount, operation, format!("counted {counted}"))
             .given(None, fact))
     }
 
@@ -275,7 +270,7 @@ impl<'r> Store<'r> {
 
     fn contradict(
         &self,
-        name: &'static str,
+        kind: AnomalyKind,
         key: &'r str,
         operation: &'r Operation,
         claim: &str,
@@ -284,7 +279,7 @@ impl<'r> Store<'r> {
         let states: Vec<_> = self.states(key).iter().map(describe).collect();
         let had = abbreviate(&format!("{key:?} had {}", states.join(" or ")));
         let source = self.sources.get(key).map(|source| Source::Request(source));
-        let mut violation = Violation::new(name, operation, claim.to_owned())
+        let mut violation = Violation::new(kind, operation, claim.to_owned())
             .given(source, format!("at revision {} {had}", self.revision));
         violation.key = Some(key);
         violation

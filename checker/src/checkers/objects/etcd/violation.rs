@@ -1,6 +1,7 @@
 //! Describes a violation of etcd's model, and the requests that show it.
 
 use super::index::{Change, Sighting, Source};
+use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::Anomaly;
 use crate::histories::etcd::{Found, Guard, Operation, REQUEST, Range, Step, StepType, Stored};
@@ -11,7 +12,7 @@ pub(super) type Checked<'r> = Result<(), Violation<'r>>;
 
 /// Reads as "Then `fact`, as `evidence` shows. However `subject` `claim`".
 pub(super) struct Violation<'r> {
-    pub(super) name: &'static str,
+    pub(super) kind: AnomalyKind,
     pub(super) key: Option<&'r str>,
     fact: String,
     pub(super) evidence: Option<Source<'r>>,
@@ -20,9 +21,9 @@ pub(super) struct Violation<'r> {
 }
 
 impl<'r> Violation<'r> {
-    pub(super) fn new(name: &'static str, subject: impl Into<Source<'r>>, claim: String) -> Self {
+    pub(super) fn new(kind: AnomalyKind, subject: impl Into<Source<'r>>, claim: String) -> Self {
         let subject = subject.into();
-        Violation { name, key: None, fact: String::new(), evidence: None, subject, claim }
+        Violation { kind, key: None, fact: String::new(), evidence: None, subject, claim }
     }
 
     /// Adds the fact that the claim contradicts.
@@ -45,7 +46,7 @@ impl<'r> Violation<'r> {
             labelled.label(&operations[0]),
             self.claim
         );
-        Anomaly::named(self.name, self.key.map(str::to_owned), labelled.witness(), because)
+        Anomaly::new(self.kind, self.key.map(str::to_owned), labelled.witness(), because)
     }
 }
 

@@ -93,7 +93,7 @@ fn leases_do_not_overlap(report: &mut Report<'_>, holds: &[Hold<'_>]) -> Decided
         let is_ordered = first.acquire.precedes(second.acquire);
         let second_proof = if is_ordered { second.acquire } else { second.proof };
         let entries = [first.acquire, first.proof, second.acquire, second_proof];
-        report.add(AnomalyKind::OverlappingLeases.name(), entries, |[acquire, proof, rival, rival_proof]| {
+        report.add(AnomalyKind::OverlappingLeases, entries, |[acquire, proof, rival, rival_proof]| {
             let order = if is_ordered {
                 format!("{acquire} completed before {rival} began")
             } else {
@@ -183,7 +183,7 @@ fn grants_by_token<'h>(ledger: &Ledger, holds: &[Hold<'h>]) -> Vec<Grant<'h>> {
 fn tokens_are_unique(report: &mut Report<'_>, grants: &[Grant<'_>]) {
     for [one, other] in grants.array_windows().filter(|[one, other]| one.token == other.token) {
         let entries = [one.tenure.acquire, other.tenure.acquire];
-        report.add(AnomalyKind::DuplicateFencingToken.name(), entries, |[first, second]| {
+        report.add(AnomalyKind::DuplicateFencingToken, entries, |[first, second]| {
             format!(
                 "Then {first} and {second} need distinct tokens. However both got {}",
                 one.token
@@ -200,7 +200,7 @@ fn tokens_increase(report: &mut Report<'_>, grants: &[Grant<'_>]) {
             let (earlier, later) = (higher.tenure.acquire, lower.tenure.acquire);
             let proof = if earlier.precedes(later) { later } else { lower.tenure.proof };
             let entries = [earlier, later, proof];
-            report.add(AnomalyKind::NonmonotonicFencingToken.name(), entries, |[earlier, later, proof]| {
+            report.add(AnomalyKind::NonmonotonicFencingToken, entries, |[earlier, later, proof]| {
                 format!(
                     "Then {earlier} got token {}, and {proof} shows that another owner held the \
                      lock after that. However {later} gave that owner the lower token {}",
@@ -231,7 +231,7 @@ fn one_client_relies_on_the_lock(report: &mut Report<'_>, holds: &[Hold<'_>]) ->
             require_clear_grant(report.ledger, first.acquire)?;
             require_clear_grant(report.ledger, second.acquire)?;
             let entries = [first.acquire, first.proof, second.acquire];
-            report.add(AnomalyKind::LockHeldTwice.name(), entries, |[acquire, end, rival]| {
+            report.add(AnomalyKind::LockHeldTwice, entries, |[acquire, end, rival]| {
                 format!(
                     "Then a client relied on the lock from the end of {acquire} until {end} began. \
                      However {rival} returned the lock to another owner in between"

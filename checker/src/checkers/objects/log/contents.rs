@@ -78,7 +78,7 @@ impl<'h> Contents<'h> {
         let (ledger, Record { offset, value }) = (report.ledger, sighting.record);
         let known = *self.by_offset.entry(offset).or_insert(sighting);
         if known.record.value != value {
-            report.add(AnomalyKind::ConflictingOffsets.name(), [known.entry, sighting.entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingOffsets, [known.entry, sighting.entry], |[first, second]| {
                 let (known, value) = (show(ledger, known.record.value), show(ledger, value));
                 format!("Then {first} has {known} at offset {offset}. However {second} has {value} there")
             });
@@ -89,7 +89,7 @@ impl<'h> Contents<'h> {
         let (ledger, Record { offset, value }) = (report.ledger, sighting.record);
         let known = *self.by_value.entry(value).or_insert(sighting);
         if known.record.offset != offset && self.writers.are_unique() {
-            report.add(AnomalyKind::DuplicateRecord.name(), [known.entry, sighting.entry], |[first, second]| {
+            report.add(AnomalyKind::DuplicateRecord, [known.entry, sighting.entry], |[first, second]| {
                 format!(
                     "Then {first} has {} at offset {}, and it was not sent again. However {second} \
                      has it at offset {offset}",

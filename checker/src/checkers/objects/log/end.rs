@@ -12,7 +12,7 @@ use crate::histories::rounds::{RecordedRound, Rounds};
 use crate::ledger::Entry;
 use crate::verdict::reason::Reason;
 
-pub(super) const LOST: &str = AnomalyKind::LostRecord.name();
+pub(super) const LOST: AnomalyKind = AnomalyKind::LostRecord;
 const ON_EVERY_NODE: &str = "as did every node that answered";
 
 pub(super) fn check(

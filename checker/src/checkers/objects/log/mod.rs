@@ -109,7 +109,7 @@ fn polled_records_are_committed(report: &mut Report<'_>, contents: &Contents<'_>
     for &Record { offset, value } in &poll.records {
         contents.writers.check_origin(report, poll.entry, value);
         if contents.writers.are_unique() && contents.writers.of(value) == Some(poll.entry) {
-            report.add(AnomalyKind::PrecommittedRead.name(), [poll.entry], |[txn]| {
+            report.add(AnomalyKind::PrecommittedRead, [poll.entry], |[txn]| {
                 format!("Then {txn} polled its own record at offset {offset}. However it had not committed yet")
             });
         }
@@ -133,7 +133,7 @@ fn sends_append(report: &mut Report<'_>, contents: &Contents<'_>) {
         let known =
             contents.end.reached_before(send.entry).filter(|_| report.ledger.has_real_time());
         if let Some(earlier) = own.into_iter().chain(known).find(|mark| mark.position > offset) {
-            report.add(AnomalyKind::ReorderedSends.name(), [earlier.entry, send.entry], |[first, second]| {
+            report.add(AnomalyKind::ReorderedSends, [earlier.entry, send.entry], |[first, second]| {
                 format!(
                     "Then {first} has a record at offset {}. However a record that {second} sent \
                      afterwards got the lower offset {offset}",
@@ -170,7 +170,7 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
         };
         let Some(skipped) = skipped else {
             report.add(
-                AnomalyKind::NonmonotonicPoll.name(),
+                AnomalyKind::NonmonotonicPoll,
                 [previous, poll.entry],
                 |[previous, poll]| {
                     format!(
@@ -180,12 +180,12 @@ fn poll_is_contiguous(report: &mut Report<'_>, contents: &Contents<'_>, poll: &P
             );
             continue;
         };
-        let name = if contents.is_unconsumed(skipped.record.value) {
+        let kind = if contents.is_unconsumed(skipped.record.value) {
             LOST
         } else {
-            AnomalyKind::SkippedRecord.name()
+            AnomalyKind::SkippedRecord
         };
-        report.add(name, [previous, poll.entry, skipped.entry], |[previous, poll, source]| {
+        report.add(kind, [previous, poll.entry, skipped.entry], |[previous, poll, source]| {
             format!(
                 "Then {previous} {action}, and {poll} continued with offset {offset}. However \
                  {source} has {} at offset {}",

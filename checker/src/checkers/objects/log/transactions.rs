@@ -114,7 +114,8 @@ pub(super) fn report_cycle(report: &mut Report<'_>, path: &[ReadFrom<'_>]) {
     let mut entries = vec![path[0].reader];
     entries.extend(path.iter().map(|edge| edge.writer));
     let is_closed = entries.first() == entries.last();
-    report.add_many(
+    report.add_named(
+        AnomalyKind::G1c,
         if is_closed { AnomalyKind::G1c.name() } else { "G1c-realtime" },
         &entries,
         &|labels| {

@@ -20,7 +20,7 @@ use crate::history::History;
 use crate::ledger::Entry;
 use crate::verdict::reason::Reason;
 
-const LOST: &str = AnomalyKind::LostElement.name();
+const LOST: AnomalyKind = AnomalyKind::LostElement;
 
 /// Adds to a checker of queues that it awaits late redeliveries.
 pub(crate) struct Drained(pub(crate) PerKey);
@@ -158,7 +158,7 @@ fn values_are_delivered_once(report: &mut Report<'_>, queue: &Queue<'_>) {
     let (ledger, mut delivered) = (report.ledger, HashMap::new());
     for &Delivery { dequeue, value } in &queue.deliveries {
         let Some(first) = delivered.insert(value, dequeue) else { continue };
-        report.add(AnomalyKind::DoubleDequeue.name(), [first, dequeue], |[first, second]| {
+        report.add(AnomalyKind::DoubleDequeue, [first, dequeue], |[first, second]| {
             format!(
                 "Then {first} removed {}, which was not enqueued again. However {second} returned \
                  it once more",
@@ -197,7 +197,7 @@ fn no_value_is_overtaken(report: &mut Report<'_>, queue: &Queue<'_>) -> Decided 
         }
         let excuse = if taken > 0 { ", and other values need all earlier timeouts" } else { "" };
         let entries = [value.enqueue, value.newer_enqueue, value.newer_dequeue, value.dequeue];
-        report.add(AnomalyKind::ReorderedDequeue.name(), entries, |[older, newer, early, late]| {
+        report.add(AnomalyKind::ReorderedDequeue, entries, |[older, newer, early, late]| {
             format!(
                 "Then {older} was acknowledged before {newer} began. However {early} returned the \
                  newer value before {late}, the first delivery of the older one, began{excuse}"

@@ -18,9 +18,9 @@ use crate::checkers::objects::Report;
 use crate::checkers::objects::values::show;
 use crate::ledger::{Datum, Entry};
 
-pub(super) const WRONG_READ: &str = AnomalyKind::WrongHistoricalRead.name();
-const NOTHING_TO_DELETE: &str = AnomalyKind::DeleteOfAbsentValue.name();
-const NOT_DELETED: &str = AnomalyKind::DeleteMissedValue.name();
+pub(super) const WRONG_READ: AnomalyKind = AnomalyKind::WrongHistoricalRead;
+const NOTHING_TO_DELETE: AnomalyKind = AnomalyKind::DeleteOfAbsentValue;
+const NOT_DELETED: AnomalyKind = AnomalyKind::DeleteMissedValue;
 
 /// A read returns the last change up to its revision, which may be one that no watch passed.
 pub(super) fn reads_return_the_last_change<'h>(
@@ -49,9 +49,9 @@ pub(super) fn reads_return_the_last_change<'h>(
         let watch = watches.iter().find(|watch| (watch.start..=watch.end).contains(&read.revision));
         let watch =
             watch.filter(|_| is_requested && since < read.revision).map(|watch| watch.entry);
-        let name = if watch.is_some() { MISSED } else { WRONG_READ };
+        let kind = if watch.is_some() { MISSED } else { WRONG_READ };
         return report.add(
-            name,
+            kind,
             [source, read.entry, watch.unwrap_or(source)],
             |[source, reader, watcher]| {
                 let known = match since {
@@ -243,14 +243,14 @@ fn report_unrequested(
     deadline: &Entry,
     late: Option<&Entry>,
 ) {
-    let name = match change.evidence {
+    let kind = match change.evidence {
         _ if change.needed_by == Some(deadline) => NOT_DELETED,
         Evidence::EmptyDelete => NOT_DELETED,
         Evidence::Read => WRONG_READ,
         Evidence::Delete => NOTHING_TO_DELETE,
-        _ if late.is_some() => AnomalyKind::NonmonotonicRevision.name(),
-        _ if change.is_delete() => AnomalyKind::ReadOfValueNeverWritten.name(),
-        _ => AnomalyKind::ConflictingRevisions.name(),
+        _ if late.is_some() => AnomalyKind::NonmonotonicRevision,
+        _ if change.is_delete() => AnomalyKind::ReadOfValueNeverWritten,
+        _ => AnomalyKind::ConflictingRevisions,
     };
     let mut others = timeline.changes.values().filter(|other| other.revision != change.revision);
     let repeated = others.find(|other| other.value == change.value).filter(|_| !change.is_delete());
@@ -267,13 +267,13 @@ fn report_unrequested(
         ),
     };
     match late {
-        Some(late) => report.add(name, [change.source, deadline, late, context], |[source, deadline, late, _]| {
+        Some(late) => report.add(kind, [change.source, deadline, late, context], |[source, deadline, late, _]| {
             format!(
                 "Then {source} {what}, which {deadline} shows to have happened. However {late}, the \
                  first remaining request that can have caused it, began only afterwards"
             )
         }),
-        None => report.add(name, [change.source, context], |[source, _]| {
+        None => report.add(kind, [change.source, context], |[source, _]| {
             format!("Then {source} {what}. However no remaining request can have caused it")
         }),
     }

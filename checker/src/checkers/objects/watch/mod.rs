@@ -109,7 +109,7 @@ fn revisions_have_one_request<'h>(
     for &Version { entry, revision, .. } in &key.acked_updates {
         let known = *requests.entry(revision).or_insert(entry);
         if known.began_at != entry.began_at {
-            report.add(AnomalyKind::ConflictingRevisions.name(), [known, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions, [known, entry], |[first, second]| {
                 format!("Then {first} and {second} are separate requests. However both got revision {revision}")
             });
         }
@@ -163,7 +163,7 @@ fn events_follow_their_writes(report: &mut Report<'_>, key: &Key<'_>) {
             && let Some(time) = event.time.filter(|time| *time < write.began_at)
         {
             report.add(
-                AnomalyKind::ReadFromFuture.name(),
+                AnomalyKind::ReadFromFuture,
                 [event.version.entry, write],
                 |[watch, write]| {
                     format!(
@@ -193,7 +193,7 @@ fn revisions_have_one_change<'h>(
             continue;
         };
         if is_update || known.value != change.value {
-            report.add(AnomalyKind::ConflictingRevisions.name(), [known.source, entry], |[first, second]| {
+            report.add(AnomalyKind::ConflictingRevisions, [known.source, entry], |[first, second]| {
                 let (known, other) = (known.describe(ledger), change.describe(ledger));
                 format!("Then {first} has {known} at revision {revision}. However {second} has {other} there too")
             });
@@ -208,7 +208,7 @@ fn transaction_reads_its_past(report: &mut Report<'_>, key: &Key<'_>, change: &C
         && let Some(read) = parse::read_revision(report.ledger, write)
         && read > change.revision
     {
-        report.add(AnomalyKind::ReadFromFuture.name(), [write, change.source], |[write, _]| {
+        report.add(AnomalyKind::ReadFromFuture, [write, change.source], |[write, _]| {
             format!(
                 "Then {write} read at revision {read}. However it committed by revision {}",
                 change.revision
@@ -234,13 +234,13 @@ fn watches_miss_no_change(
         let Some((&revision, missed)) = missed else { continue };
         let next = watch.notifications.iter().find(|next| next.revision() >= revision);
         let next = next.expect("the watch ends at or after the change");
-        let (name, kind) = match next {
+        let (kind, noun) = match next {
             Notification::Event(_) => (stream::MISSED, "an event"),
             Notification::Progress(_) => (stream::EARLY_PROGRESS, "a progress notification"),
         };
-        report.add(name, [watch.entry, missed.source], |[watch, source]| {
+        report.add(kind, [watch.entry, missed.source], |[watch, source]| {
             format!(
-                "Then {source} has {} at revision {revision}. However {watch} received {kind} for \
+                "Then {source} has {} at revision {revision}. However {watch} received {noun} for \
                  revision {} and never that change",
                 missed.describe(ledger),
                 next.revision()
@@ -259,12 +259,12 @@ fn revisions_follow_real_time(report: &mut Report<'_>, key: &Key<'_>, revisions:
         let Some(reached) = already_reached(update) else { continue };
         let is_own_event =
             reached.position == update.revision && is_watch(report.ledger, reached.entry);
-        let name = if is_own_event {
-            AnomalyKind::ReadFromFuture.name()
+        let kind = if is_own_event {
+            AnomalyKind::ReadFromFuture
         } else {
-            AnomalyKind::NonmonotonicRevision.name()
+            AnomalyKind::NonmonotonicRevision
         };
-        report.add(name, [reached.entry, update.entry], |[earlier, later]| {
+        report.add(kind, [reached.entry, update.entry], |[earlier, later]| {
             format!(
                 "Then {earlier} had revision {} before {later} began. However {later} got revision {}",
                 reached.position, update.revision

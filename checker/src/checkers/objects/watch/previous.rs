@@ -36,9 +36,9 @@ pub(super) fn events_describe_the_previous_value(
         }
         let last = timeline.at(revision.saturating_sub(1));
         let replaced = last.filter(|change| !change.is_delete());
-        let (name, claim) = if event.is_create == Some(replaced.is_some()) {
+        let (kind, claim) = if event.is_create == Some(replaced.is_some()) {
             (
-                AnomalyKind::WrongCreateFlag.name(),
+                AnomalyKind::WrongCreateFlag,
                 if replaced.is_some() { "nothing" } else { "a value" }.to_owned(),
             )
         } else if let Some(previous) = event.previous
@@ -47,11 +47,11 @@ pub(super) fn events_describe_the_previous_value(
             let revision = previous.revision.map(|revision| format!(" of revision {revision}"));
             let version = previous.writes.map(|writes| format!(" in version {writes}"));
             let details: String = revision.into_iter().chain(version).collect();
-            (AnomalyKind::WrongPreviousValue.name(), show(ledger, previous.value) + &details)
+            (AnomalyKind::WrongPreviousValue, show(ledger, previous.value) + &details)
         } else {
             continue;
         };
-        report.add(name, [last.map_or(entry, |change| change.source), entry], |[source, watch]| {
+        report.add(kind, [last.map_or(entry, |change| change.source), entry], |[source, watch]| {
             let known = last.map_or("the key had no earlier change".to_owned(), |change| {
                 format!("{source} has {} at revision {}", change.describe(ledger), change.revision)
             });

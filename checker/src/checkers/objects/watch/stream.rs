@@ -8,13 +8,13 @@ use super::parse::{Event, Notification, Watch};
 use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 
-const NONMONOTONIC: &str = AnomalyKind::NonmonotonicWatch.name();
-pub(super) const EARLY_PROGRESS: &str = AnomalyKind::EarlyProgressNotification.name();
-pub(super) const MISSED: &str = AnomalyKind::MissedEvent.name();
+const NONMONOTONIC: AnomalyKind = AnomalyKind::NonmonotonicWatch;
+pub(super) const EARLY_PROGRESS: AnomalyKind = AnomalyKind::EarlyProgressNotification;
+pub(super) const MISSED: AnomalyKind = AnomalyKind::MissedEvent;
 
-/// The name of an anomaly, and the sentences that follow "Then WATCH".
+/// The kind of an anomaly, and the sentences that follow "Then WATCH".
 struct Violation {
-    name: &'static str,
+    kind: AnomalyKind,
     explanation: String,
 }
 
@@ -28,9 +28,9 @@ pub(super) fn check(report: &mut Report<'_>, watch: &Watch<'_>) {
         revisions_are_atomic,
         revisions_are_consecutive,
     ];
-    if let Some(Violation { name, explanation }) = guarantees.iter().find_map(|check| check(watch))
+    if let Some(Violation { kind, explanation }) = guarantees.iter().find_map(|check| check(watch))
     {
-        report.add(name, [watch.entry], |[watch]| format!("Then {watch} {explanation}"));
+        report.add(kind, [watch.entry], |[watch]| format!("Then {watch} {explanation}"));
     }
 }
 
@@ -38,14 +38,14 @@ fn events_match_the_request(watch: &Watch<'_>) -> Option<Violation> {
     if let Some(Event { key, .. }) = watch.events().find(|event| !watch.matches(event.key)) {
         let explanation =
             format!("asked for {:?}. However it received an event of {key:?}", watch.key);
-        return Some(Violation { name: AnomalyKind::EventOfAnotherKey.name(), explanation });
+        return Some(Violation { kind: AnomalyKind::EventOfAnotherKey, explanation });
     }
     let early = watch.events().find(|event| event.version.revision < watch.start)?;
     let explanation = format!(
         "asked for revision {}. However it received an event for {}",
         watch.start, early.version.revision
     );
-    Some(Violation { name: AnomalyKind::EventBeforeStart.name(), explanation })
+    Some(Violation { kind: AnomalyKind::EventBeforeStart, explanation })
 }
 
 fn revisions_are_ordered(watch: &Watch<'_>) -> Option<Violation> {
@@ -59,7 +59,7 @@ fn revisions_are_ordered(watch: &Watch<'_>) -> Option<Violation> {
         first.revision(),
         second.revision()
     );
-    Some(Violation { name: if is_late_event { EARLY_PROGRESS } else { NONMONOTONIC }, explanation })
+    Some(Violation { kind: if is_late_event { EARLY_PROGRESS } else { NONMONOTONIC }, explanation })
 }
 
 fn events_are_unique(watch: &Watch<'_>) -> Option<Violation> {
@@ -69,7 +69,7 @@ fn events_are_unique(watch: &Watch<'_>) -> Option<Violation> {
     let revision = repeated.version.revision;
     let explanation =
         format!("had the key's event for revision {revision}. However it received another");
-    Some(Violation { name: NONMONOTONIC, explanation })
+    Some(Violation { kind: NONMONOTONIC, explanation })
 }
 
 /// Requires ordered revisions.
@@ -83,7 +83,7 @@ fn progress_follows_its_events(watch: &Watch<'_>) -> Option<Violation> {
     let explanation = format!(
         "received a progress notification for revision {revision}. However an event of that revision followed"
     );
-    Some(Violation { name: EARLY_PROGRESS, explanation })
+    Some(Violation { kind: EARLY_PROGRESS, explanation })
 }
 
 fn revisions_are_atomic(watch: &Watch<'_>) -> Option<Violation> {
@@ -94,7 +94,7 @@ fn revisions_are_atomic(watch: &Watch<'_>) -> Option<Violation> {
         "must receive the events of revision {} together. However they came in two responses",
         split.version.revision
     );
-    Some(Violation { name: AnomalyKind::SplitRevision.name(), explanation })
+    Some(Violation { kind: AnomalyKind::SplitRevision, explanation })
 }
 
 /// Finds a missing event even if no other operation saw its change.
@@ -102,7 +102,7 @@ fn revisions_are_consecutive(watch: &Watch<'_>) -> Option<Violation> {
     // Revision 1 is the empty store.
     let mut reached = watch.is_gapless.then_some(watch.start.max(2) - 1)?;
     for notification in &watch.notifications {
-        let (name, complete_up_to) = match notification {
+        let (kind, complete_up_to) = match notification {
             Notification::Event(event) => (MISSED, event.version.revision - 1),
             Notification::Progress(revision) => (EARLY_PROGRESS, *revision),
         };
@@ -113,7 +113,7 @@ fn revisions_are_consecutive(watch: &Watch<'_>) -> Option<Violation> {
                 notification.revision(),
                 reached + 1
             );
-            return Some(Violation { name, explanation });
+            return Some(Violation { kind, explanation });
         }
         reached = reached.max(notification.revision());
     }
