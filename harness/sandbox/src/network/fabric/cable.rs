@@ -142,7 +142,7 @@ impl Netlink {
     /// Adds a direct route to `neighbour`, or else the default route.
     async fn add_route(&self, link: &str, neighbour: Option<Ipv4Addr>) -> Result<(), FabricError> {
         let route =
-            RouteMessageBuilder::<Ipv4Addr>::new().output_interface(self.index(link).await?);
+            RouteMessageBuilder::<Ipv4Addr>::new_static().output_interface(self.index(link).await?);
         let route = match neighbour {
             Some(address) => route.destination_prefix(address, 32).scope(RouteScope::Link),
             None => route.gateway(HARNESS_ADDRESS),
