@@ -1,10 +1,15 @@
 //! The engine for the templates of suites and targets, with limits on its time and its output.
+//!
+//! Booleans print as `true` and `false`, as a suite spells them. The engine itself follows Python.
 
 use std::borrow::Cow;
 use std::io;
 
 use minijinja::syntax::SyntaxConfig;
-use minijinja::{Environment, Error, ErrorKind, Template, UndefinedBehavior, Value};
+use minijinja::value::ValueKind;
+use minijinja::{
+    Environment, Error, ErrorKind, Template, UndefinedBehavior, Value, escape_formatter,
+};
 
 /// The instructions that one template may execute, in about a tenth of a second.
 const FUEL: u64 = 2_000_000;
@@ -17,6 +22,7 @@ pub(crate) fn environment() -> Environment<'static> {
     environment.set_syntax(syntax.expect("the default delimiters are valid"));
     environment.set_fuel(Some(FUEL));
     environment.add_filter("quote", quote);
+    environment.set_formatter(|out, state, value| escape_formatter(out, state, &spell(value)));
     environment
 }
 
@@ -24,18 +30,42 @@ pub(crate) fn render(
     template: &Template<'_, '_>,
     values: impl Into<Value>,
 ) -> Result<String, Error> {
-    let mut output = Output(Vec::new());
-    template.render_captured_to(values, &mut output).map_err(|error| match error.kind() {
-        ErrorKind::WriteFailure => {
-            let limit = OUTPUT_BYTES_MAX >> 20;
-            Error::new(
-                ErrorKind::WriteFailure,
-                format!("the result exceeds the limit of {limit} MiB"),
-            )
+    let (mut output, values) = (Output(Vec::new()), values.into());
+    template.render_captured_to(values.clone(), &mut output).map_err(|error| {
+        match error.kind() {
+            ErrorKind::WriteFailure => {
+                let limit = OUTPUT_BYTES_MAX >> 20;
+                Error::new(
+                    ErrorKind::WriteFailure,
+                    format!("the result exceeds the limit of {limit} MiB"),
+                )
+            }
+            _ => error,
         }
-        _ => error,
     })?;
-    Ok(String::from_utf8_lossy(&output.0).into_owned())
+    let mut text = String::from_utf8_lossy(&output.0).into_owned();
+    // `~` and filters such as `join` bypass the formatter. A word that no input has can only be their Boolean.
+    let source = template.source();
+    let changes_case = ["title", "capitalize"].iter().any(|it| source.contains(it));
+    for word in ["True", "False"] {
+        if text.contains(word)
+            && !changes_case
+            && !source.contains(word)
+            && !has_text(&values, word)
+        {
+            text = text.replace(word, &word.to_lowercase());
+        }
+    }
+    Ok(text)
+}
+
+fn spell(value: &Value) -> Value {
+    if value.kind() == ValueKind::Bool { value.is_true().to_string().into() } else { value.clone() }
+}
+
+/// Whether a string in `values` contains `word`. JSON spells its own Booleans in lower case.
+fn has_text(values: &Value, word: &str) -> bool {
+    serde_json::to_string(values).ok().is_none_or(|it| it.contains(word))
 }
 
 /// Whether `error` comes from a limit, and so would occur with any other values too.
@@ -62,5 +92,31 @@ impl io::Write for Output {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_boolean_prints_in_lower_case_and_other_text_stays() {
+        for (source, name, expected) in [
+            ("{{ 1 == 1 }} {{ safe and false }}", "", "true false"),
+            (
+                "{{ 'a=' ~ safe }} {{ [safe, 1 > 2]|join(',') }} {{ safe|quote }}",
+                "",
+                "a=true true,false true",
+            ),
+            ("{{ safe|string }} {{ [not safe] }}", "", "true [false]"),
+            ("DEBUG = True {{ safe }}", "", "DEBUG = True true"),
+            ("{{ name }} {{ safe }}", "TrueNAS", "TrueNAS true"),
+            ("{{ safe|capitalize }} {{ safe }}", "", "True true"),
+        ] {
+            let environment = environment();
+            let template = environment.template_from_str(source).unwrap();
+            let text = render(&template, minijinja::context! { safe => true, name });
+            assert_eq!(text.unwrap(), expected);
+        }
     }
 }
