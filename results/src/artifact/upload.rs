@@ -1,5 +1,7 @@
 //! Prepares a directory of results for an upload.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fmt, fs, io};
@@ -23,21 +25,48 @@ impl fmt::Display for Withheld {
 /// Masks the logs of the runs below `results`, and moves their other files with secrets to the same paths below
 /// `private`. Each such run is complete there. With `None`, nothing is moved.
 ///
-/// Files outside of runs stay as they are, because they may be the user's own.
+/// Only its owner can enter `private`. Files outside of runs stay as they are, because they may be the user's own.
 pub fn withhold(results: &Path, private: Option<&Path>) -> io::Result<Vec<Withheld>> {
+    withhold_below(results, private.map(|root| Private { root, path: root.to_owned() }).as_ref())
+}
+
+/// Where the withheld files of a directory go.
+struct Private<'a> {
+    /// The directory that protects all of them.
+    root: &'a Path,
+    path: PathBuf,
+}
+
+impl Private<'_> {
+    /// Moves or copies `from` to `to`, which is below the root. `mv` and `cp` keep hard links, holes and modes, also
+    /// between file systems.
+    fn transfer(&self, [program, options]: [&str; 2], from: &Path, to: &Path) -> io::Result<()> {
+        fs::create_dir_all(self.root)?;
+        fs::set_permissions(self.root, Permissions::from_mode(0o700))?;
+        fs::create_dir_all(to.parent().unwrap_or(to))?;
+        let output = Command::new(program).args([options, "--"]).args([from, to]).output()?;
+        if output.status.success() {
+            return Ok(());
+        }
+        Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+    }
+}
+
+fn withhold_below(results: &Path, private: Option<&Private<'_>>) -> io::Result<Vec<Withheld>> {
     if is_run(results) {
         return withhold_from_run(results, private);
     }
     let mut withheld = Vec::new();
     // A directory that cannot be listed cannot be uploaded either.
     for directory in entries(results).unwrap_or_default().iter().filter(|it| it.is_dir()) {
-        let private = private.map(|it| it.join(directory.file_name().unwrap_or_default()));
-        withheld.extend(withhold(directory, private.as_deref())?);
+        let name = directory.file_name().unwrap_or_default();
+        let private = private.map(|it| Private { path: it.path.join(name), ..*it });
+        withheld.extend(withhold_below(directory, private.as_ref())?);
     }
     Ok(withheld)
 }
 
-fn withhold_from_run(run: &Path, private: Option<&Path>) -> io::Result<Vec<Withheld>> {
+fn withhold_from_run(run: &Path, private: Option<&Private<'_>>) -> io::Result<Vec<Withheld>> {
     let mut screen = Screen::new(run)?;
     let mut withheld = Vec::new();
     for part in parts(run)? {
@@ -51,27 +80,25 @@ fn withhold_from_run(run: &Path, private: Option<&Path>) -> io::Result<Vec<Withh
         let token = screen.token_objection().filter(|_| part != Path::new("plan.yaml"));
         let objection = if is_log { token } else { token.or_else(|| screen.objection(&part)) };
         if let Some(reason) = objection {
-            transfer(["mv", "-T"], &path, &private.join(&part))?;
+            private.transfer(["mv", "-T"], &path, &private.path.join(&part))?;
             withheld.push(Withheld { path, reason });
         }
     }
     if let Some(private) = private.filter(|_| !withheld.is_empty()) {
-        transfer(["cp", "-aT"], run, private)?;
+        // Copying the run itself would give its mode to the root.
+        for entry in run.read_dir()? {
+            let entry = entry?;
+            private.transfer(
+                ["cp", "-aT"],
+                &entry.path(),
+                &private.path.join(entry.file_name()),
+            )?;
+        }
         // Only the first copy has the files that an earlier call has moved.
         if !screen.inventory.complete_copy.as_deref().is_some_and(Path::is_dir) {
-            screen.inventory.complete_copy = Some(private.canonicalize()?);
+            screen.inventory.complete_copy = Some(private.path.canonicalize()?);
         }
         screen.inventory.save(run)?;
     }
     Ok(withheld)
-}
-
-/// `mv` and `cp` keep hard links, holes and modes, also between file systems.
-fn transfer([program, options]: [&str; 2], from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to.parent().unwrap_or(to))?;
-    let output = Command::new(program).args([options, "--"]).args([from, to]).output()?;
-    if output.status.success() {
-        return Ok(());
-    }
-    Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
 }
