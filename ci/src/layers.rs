@@ -74,6 +74,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "probes",
             "judge",
             "lost_host",
+            "full_disk",
             "conductor",
             "bench",
         ],

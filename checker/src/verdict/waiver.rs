@@ -60,10 +60,18 @@ pub enum WaiverSyntax {
 impl Reason {
     /// Whether a waiver may accept it. A result that is incomplete or unreadable never counts as valid.
     pub fn can_be_waived(self) -> bool {
-        use Reason::{FinalReadsCutShort, Interrupted, MalformedNote, NoWorkload, ResultsDiskFull};
+        use Reason::{
+            CommandFailed, FinalReadsCutShort, Interrupted, MalformedNote, NoWorkload,
+            ResultsDiskFull,
+        };
         !matches!(
             self,
-            Interrupted | FinalReadsCutShort | MalformedNote | NoWorkload | ResultsDiskFull
+            CommandFailed
+                | Interrupted
+                | FinalReadsCutShort
+                | MalformedNote
+                | NoWorkload
+                | ResultsDiskFull
         )
     }
 }

@@ -240,6 +240,12 @@ pub(super) fn check_run(
             error.context(format!("the run did not complete; its files are in {left}")),
         )
     };
+    // A result tells an interruption from a failure by this type.
+    let stopped = |text: String| match (ending.is_interrupted, text.starts_with("terminated")) {
+        (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
+        (true, false) => anyhow::Error::new(Interrupted("interrupted")).context(text),
+        (false, _) => anyhow::Error::msg(text),
+    };
     let commands = ending.command_findings.as_deref();
     let has_violation = || super::check::is_invalid(directory, plan, commands, arguments);
     let started = match (ending.origin, &ending.error) {
@@ -251,9 +257,8 @@ pub(super) fn check_run(
             origin
         }
         (_, error) => {
-            return Err(incomplete(anyhow::anyhow!(
-                "{}",
-                error.as_deref().unwrap_or("it has no history")
+            return Err(incomplete(stopped(
+                error.as_deref().unwrap_or("it has no history").into(),
             )));
         }
     };
@@ -291,9 +296,9 @@ pub(super) fn check_run(
         // A violation found by then counts. A valid beginning is no verdict on the whole run.
         Some(signal) if verdict != Verdict::Invalid => {
             let left = directory.path().display();
-            Err(Failure::harness(anyhow::anyhow!(
+            Err(Failure::harness(stopped(format!(
                 "{signal}: there is no verdict on the whole run; its files are in {left}"
-            )))
+            ))))
         }
         _ => Ok(exit_code(verdict)),
     }

@@ -8,7 +8,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::node::Node;
+use super::node::{Node, PANICKED};
 use crate::cluster::tasks::join_all;
 
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
@@ -17,8 +17,6 @@ const START_DEADLINE: Duration = Duration::from_secs(3);
 /// How long a node may take for one answer, and the interval between two questions.
 const ANSWER: Duration = Duration::from_millis(250);
 const ASK_AGAIN: Duration = Duration::from_millis(5);
-/// Exit code of a Rust program that panicked.
-const PANICKED: i32 = 101;
 
 /// Response of a node to the disk it was started on.
 #[derive(Clone, Debug, PartialEq, Eq)]

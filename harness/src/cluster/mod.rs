@@ -25,6 +25,7 @@ pub(crate) mod off_disk;
 pub(crate) mod probe;
 pub(crate) mod quiescence;
 pub(crate) mod restarts;
+pub(crate) mod space;
 pub(crate) mod stall_watch;
 mod startup;
 pub(crate) mod starvation;
@@ -59,7 +60,8 @@ pub(crate) use instance::DataLocation;
 pub(crate) use links::HeldPackets;
 pub use links::Links;
 pub(crate) use maintenance::FirstSteps;
-use node::Node;
+pub(crate) use node::has_fatal_signal;
+use node::{Node, Stopping};
 
 /// How long a node may take to answer a new client.
 const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
@@ -84,6 +86,7 @@ pub struct Cluster {
     records_events: bool,
     /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
     pub(crate) watched_disks: BTreeSet<String>,
+    pub(crate) space: space::SpaceWatch,
 }
 
 /// A node that ended by itself.
@@ -282,17 +285,23 @@ impl Cluster {
 
     /// Stops the cluster, and returns the assertions of each node that has reported any.
     pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
+        self.check_space(true)?;
         let mut assertions = BTreeMap::new();
         // A workload must not see the nodes go down, nor judge its own interruption.
         for node in self.nodes.values_mut().filter(|it| !it.receives_faults()) {
             node.kill().await?;
         }
+        let stopping = if self.all_groups.len() > 1 {
+            Stopping::WithDependencies
+        } else {
+            Stopping::WithPeers
+        };
         let has_peers = self.tested_nodes().count() > 1;
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {
             if has_peers && node.probe.journal.leads(name) {
                 tokio::time::sleep(LEADER_STOP_DELAY).await;
             }
-            node.stop().await.with_context(|| format!("failed to stop node {name}"))
+            node.stop(stopping).await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
         self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::{Ended, ProcessOrder, Request};
+use super::node::Stopping;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// A shutdown within this time is awaited, so that a quick server's restart does not depend on the next poll.
@@ -19,6 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) struct PendingRestart {
     fault: u64,
     began: Instant,
+    /// The length of the node's log when it began.
+    log_length: u64,
     program: Option<String>,
 }
 
@@ -27,8 +30,6 @@ pub(crate) struct Shutdown {
     pub(crate) exit: ExitEvidence,
     /// The timeout, if the node exceeded it and was killed.
     pub(crate) killed_after: Option<Duration>,
-    /// The target's `stop-exit-code`.
-    pub(crate) usual_code: Option<i32>,
 }
 
 impl Cluster {
@@ -45,10 +46,11 @@ impl Cluster {
         if !node.is_running() {
             return Ok(false);
         }
+        let log_length = node.log_length();
         node.runner.ask::<()>(Request::BeginShutdown)?;
         node.is_started = false;
         node.probe.is_stopping.store(true, Ordering::Relaxed);
-        node.restart = Some(PendingRestart { fault, began: Instant::now(), program });
+        node.restart = Some(PendingRestart { fault, began: Instant::now(), log_length, program });
         self.advance_restart(name, QUICK_SHUTDOWN).await.map(|()| true)
     }
 
@@ -72,22 +74,27 @@ impl Cluster {
 
     /// Starts a node again if its shutdown is over, or ends within `wait` of its beginning.
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
+        let stops_by_kill = self.local_instance(name).is_ok_and(|it| it.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
-        let Some(PendingRestart { fault, began, .. }) = node.restart else { return Ok(()) };
+        let Some(PendingRestart { fault, began, log_length, .. }) = node.restart else {
+            return Ok(());
+        };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
-        let usual_code = node.launch.stop_exit_code.map(i32::from);
         let shutdown = loop {
             if let Some(exit) = node.runner.ask(Request::PollShutdown)? {
-                break Shutdown { exit, killed_after: None, usual_code };
+                break Shutdown { exit, killed_after: None };
             } else if began.elapsed() >= timeout {
                 let Ended { was_running, exit } = node.runner.order(ProcessOrder::Kill).await?;
-                break Shutdown { exit, killed_after: was_running.then_some(timeout), usual_code };
+                break Shutdown { exit, killed_after: was_running.then_some(timeout) };
             } else if began.elapsed() >= wait {
                 return Ok(());
             }
             sleep(POLL_INTERVAL).await;
         };
         node.record_exit(shutdown.exit);
+        if shutdown.killed_after.is_none() && !stops_by_kill {
+            node.check_shutdown(shutdown.exit, log_length, Stopping::Alone)?;
+        }
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
         let program = node.restart.take().and_then(|it| it.program);

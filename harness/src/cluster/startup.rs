@@ -61,6 +61,7 @@ impl Cluster {
             timeouts,
             records_events,
             watched_disks: BTreeSet::new(),
+            space: super::space::SpaceWatch::new(directory.path()),
         };
         let mut launches = Vec::new();
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {

@@ -5,14 +5,12 @@ use std::fmt;
 
 use checker::FaultWindow;
 use itertools::Itertools as _;
-use nix::sys::signal::Signal;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::prelude::*;
 use crate::cluster::catch_up;
-use crate::cluster::restarts::Shutdown;
 use crate::cluster::tasks::{JoinHandle, spawn};
 
 fault_options! {
@@ -71,8 +69,9 @@ impl Fault for RollingRestart {
         what: "Nodes are shut down cleanly and restarted one after the other, as in an \
             upgrade. The next one follows when the cluster is healthy: all members answer, \
             have caught up, are connected, and keep no hints. Nodes whose turn has not come \
-            at the end are left out. A node gets the target's `stop-signal`. If it exceeds \
-            `stop-timeout`, it is killed and the run is unknown.",
+            at the end are left out, which makes an upgrade unknown. A node gets the target's \
+            `stop-signal`. If it exceeds `stop-timeout`, it is killed and the run is unknown. A panic \
+            during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
     };
@@ -182,17 +181,14 @@ impl RollingRestart {
         self.stopping = None;
         self.exits.insert(node.clone(), shutdown.exit.to_string());
         cx.evidence.note_each("exit", &self.exits);
-        if shutdown
-            .exit
-            .code
-            .is_some_and(|code| (1..128).contains(&code) && Some(code) != shutdown.usual_code)
-        {
-            cx.evidence
-                .note_unchecked(&format!("whether {node} shut down cleanly: it {}", shutdown.exit));
-        }
-        let stops_by_kill = cx.cluster.local_instance(&node).is_ok_and(|it| it.stops_by_kill());
-        match failure(&shutdown).filter(|_| !stops_by_kill) {
-            Some(why) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!("{node} {why}")),
+        // The cluster reports a shutdown that ended in time, but not cleanly.
+        match shutdown.killed_after {
+            Some(timeout) => cx.evidence.note(
+                FaultWindow::NOT_COMPLETE,
+                format!(
+                    "{node} did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"
+                ),
+            ),
             None => cx.evidence.set_effective(true),
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
@@ -202,29 +198,6 @@ impl RollingRestart {
         self.last = Some(Restarted { node, at, health });
         Ok(())
     }
-}
-
-/// Returns why a shutdown was not clean. Exit codes say little: many servers exit with 1 or 143 after SIGTERM.
-fn failure(&Shutdown { exit, killed_after, .. }: &Shutdown) -> Option<String> {
-    if let Some(timeout) = killed_after {
-        return Some(format!(
-            "did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"
-        ));
-    }
-    // A shell reports the signal that killed its child as 128 plus its number.
-    let signal = Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()?;
-    let is_crash = match signal {
-        // Only these two ask a process to end even if it has no handler.
-        Signal::SIGTERM | Signal::SIGINT => false,
-        // A shell also reports the signal that it has trapped and passed on.
-        Signal::SIGHUP | Signal::SIGQUIT | Signal::SIGUSR1 | Signal::SIGUSR2 => {
-            exit.signal.is_some()
-        }
-        _ => true,
-    };
-    is_crash.then(|| {
-        format!("{exit} during its shutdown; see its log, and check the target's `stop-signal`")
-    })
 }
 
 #[async_trait]
@@ -259,9 +232,9 @@ impl FaultAction for RollingRestart {
         if !self.left.is_empty() {
             cx.evidence.note("not restarted", &self.left);
             if self.program.is_some() {
-                cx.evidence.note_unchecked(
-                    "a complete upgrade: `restart` ended before all its nodes had the new program",
-                );
+                let left = self.left.iter().rev().join(", ");
+                let why = format!("it ended before {left} had the new program; lengthen `lasting`");
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
             cx.evidence.note("because", &*self.waits_for.borrow());
         }

@@ -20,6 +20,7 @@ use crate::run::supervisor::context::RunContext;
 use crate::run::supervisor::crash_loops::await_stable_nodes;
 use crate::run::supervisor::leader_changes::LeaderChanges;
 use crate::run::supervisor::machine_load::MachineLoad;
+use crate::run::supervisor::ready_nodes::await_ready_nodes;
 use crate::run::supervisor::{assertions, idle_replicas};
 use crate::run::timeline::container_workloads::ContainerWorkloads;
 use crate::run::timeline::run_timeline;
@@ -67,6 +68,7 @@ impl<'r> Conductor<'r> {
         drop(client_process);
         let _client_process = clients.keep_process();
         if plan.suite.workloads.is_empty() {
+            await_ready_nodes(supervisor).await?;
             supervisor.elections.record_remaining()?;
             return await_stable_nodes(supervisor).await;
         }
@@ -116,7 +118,9 @@ impl<'r> Conductor<'r> {
         let run = self.supervisor.run;
         run.progress.phase("stopping");
         let counters = scrapers.finish().await;
+        self.supervisor.record_crashes()?;
         let assertions = self.supervisor.cluster.stop_with_assertions().await?;
+        self.supervisor.record_crashes()?;
         let mut marks = assertions::record(run.recorder, assertions, run.clients)?;
         self.record_log_matches()?;
         marks.extend(marks::collect(&run.plan.suite, run.directory, &counters)?);
@@ -148,6 +152,11 @@ impl Drop for Conductor<'_> {
         }
         let RunContext { recorder, clients, .. } = self.supervisor.run;
         // The cause of the early end is the error to report.
+        if let Some(full) = self.supervisor.cluster.space.full() {
+            // What the nodes have logged and asserted about that disk is not their fault.
+            let _ = recorder.gap(full.gap());
+            return;
+        }
         let _ = self.machine.record_late_stall(recorder);
         let _ = self.supervisor.elections.record_remaining();
         let _ = self.record_log_matches();

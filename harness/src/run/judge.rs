@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use checker::notes::{Assertions, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _};
+use checker::notes::{
+    Assertions, CommandExit, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _,
+};
 use checker::{Budget, Checker, Finding, History, Reason};
 use workloads::CheckerCommand;
 
@@ -31,6 +33,7 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     let checkers = checkable_promises(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
+    super::full_disk::withdraw_failed_commands(history, &mut findings);
     // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
@@ -49,7 +52,12 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
-        findings.retain(|it| it.verdict() != checker::Verdict::Valid);
+        // Only these checkers need no requests. They count beside the command of a session.
+        let has_command = history.has_note::<CommandExit>();
+        let names = [checker::Crashes.name(), checker::Assertions::default().name()];
+        findings.retain(|it| {
+            it.verdict() != checker::Verdict::Valid || has_command && names.contains(&&*it.checker)
+        });
     }
     findings.extend(unfinished_reads(history));
     findings.extend(evidence::assess(plan, history));

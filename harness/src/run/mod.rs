@@ -28,6 +28,7 @@ pub mod clients;
 mod conductor;
 pub(crate) mod evidence;
 pub mod final_reads;
+mod full_disk;
 pub mod history;
 pub mod judge;
 mod lost_host;
@@ -46,6 +47,7 @@ use results::events::Journal;
 use sandbox::disk;
 
 use crate::cluster::quiescence::quiesce;
+use crate::cluster::space::DiskFull;
 use crate::cluster::{Cluster, marks};
 use crate::plan::Plan;
 use crate::plan::targets::Capability;
@@ -71,6 +73,16 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
 
 /// Executes `plan`. With a `session`, the steps of its scenario arrive on a socket.
 pub(crate) async fn run_with(
+    plan: &Plan,
+    directory: &RunDirectory,
+    progress: &Progress,
+    session: Option<&Session>,
+) -> Result<()> {
+    let result = start_and_conduct(plan, directory, progress, session).await;
+    result.map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into))
+}
+
+async fn start_and_conduct(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &Progress,

@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use checker::{FaultWindow, Finding, Ruling, Verdict, WaiverSyntax};
+use checker::{Finding, Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
 use super::groups::fingerprint;
 use super::{MESSAGE_CHARS, NAME_CHARS, Scope, Status};
-use crate::counterexample::context::KeyContext;
 use crate::counterexample::explanation;
 use crate::known::KnownOutcome;
 use crate::report::verdict_text::{AS_JSON, in_full};
@@ -108,10 +107,13 @@ impl Run {
     }
 
     /// Returns the case of the user's command in a run of `schism up`, if it had one.
-    pub fn of_command(summary: &Summary) -> Option<Run> {
+    pub fn of_command(summary: &Summary, findings: &[Finding]) -> Option<Run> {
         let command = summary.command.as_ref()?;
         let info = &summary.run;
-        let status = if command.has_passed() { Status::Passed } else { Status::Invalid };
+        let status = match command.verdict() {
+            Verdict::Valid => Status::Passed,
+            verdict => verdict.into(),
+        };
         let mut case = Run::new(&info.suite, info.seed, status, &info.repeat);
         case.case = Some(command.name());
         if !command.has_passed() {
@@ -119,6 +121,7 @@ impl Run {
         }
         if summary.sole_command().is_some() {
             case.duration_ms = summary.duration_ms;
+            case.scope.waived = Ruling::of_findings(findings).waived;
             case.scope.not_checked.clone_from(&summary.not_checked);
             case.scope
                 .not_checked
@@ -131,7 +134,7 @@ impl Run {
     pub fn explain(&mut self, summary: &Summary, findings: &[Finding]) {
         self.scope = Scope::of(summary, findings);
         self.exercised.clone_from(&summary.exercised);
-        self.describe(findings, &summary.faults, &summary.contexts);
+        self.describe(findings, Some(summary));
         self.identify(findings, &summary.anomalies);
         if summary.run.interrupted {
             self.message = shorten(&phrases::meaning_of_run(summary, findings), MESSAGE_CHARS);
@@ -151,7 +154,7 @@ impl Run {
     /// Does what [`Run::explain_findings`] does, with the `symptoms` that a history adds facts to.
     pub fn explain_symptoms(&mut self, findings: &[Finding], symptoms: &[Symptom]) {
         self.scope = Scope::of_findings(findings);
-        self.describe(findings, &[], &[]);
+        self.describe(findings, None);
         self.identify(findings, symptoms);
     }
 
@@ -183,7 +186,7 @@ impl Run {
         {
             self.status = known.conclusion.into();
             let unlisted = known.unlisted(findings);
-            self.describe(&unlisted, &summary.faults, &summary.contexts);
+            self.describe(&unlisted, Some(summary));
             self.identify(&unlisted, &summary.anomalies);
             if summary.run.interrupted && self.status != Status::Invalid {
                 self.status = Status::CutShort;
@@ -204,7 +207,8 @@ impl Run {
     }
 
     /// Sets the message and the details from the worst of `findings`.
-    fn describe(&mut self, findings: &[Finding], faults: &[FaultWindow], contexts: &[KeyContext]) {
+    fn describe(&mut self, findings: &[Finding], run: Option<&Summary>) {
+        let (faults, contexts) = run.map_or_default(|it| (&*it.faults, &*it.contexts));
         let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
         if verdict == Verdict::Valid {
             self.message.clear();
@@ -218,7 +222,7 @@ impl Run {
             message =
                 format!("{message} {}: {}", wording::checker(first), first.summary_with_reasons());
         }
-        let syntax = if self.case.is_some() { WaiverSyntax::Option } else { WaiverSyntax::Key };
+        let syntax = run.map_or(WaiverSyntax::Option, Summary::waiver_syntax);
         let text = in_full(&worst, faults, contexts, AS_JSON, syntax, Style::PLAIN);
         self.message = shorten(&message, MESSAGE_CHARS);
         self.details = shorten(text.trim_end(), DETAILS_CHARS);

@@ -146,7 +146,7 @@ pub(crate) fn html(
         suite: summary.run.suite.clone(),
         seed: summary.run.seed,
         repeat: summary.run.repeat.clone(),
-        findings,
+        findings: if summary.sole_command().is_some() { &[] } else { findings },
         scope: Scope::of(summary, findings),
         overview: Overview::new(run, summary, history, &events, &shown),
         stories: stories(history, &events),

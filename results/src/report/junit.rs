@@ -41,6 +41,9 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
         suite.add_property(Property::new("exercised", exercised.to_string()));
     }
     let gaps = summary.not_checked.iter().map(|gap| format!("Not checked: {gap}\n"));
+    // The findings beside a sole command have no cases in which to show their waivers.
+    let hidden = findings.iter().filter(|_| summary.sole_command().is_some());
+    let gaps = gaps.chain(hidden.flat_map(|it| gaps::waived(&it.waived)).map(|it| it + "\n"));
     if let Some(text) = gaps.reduce(|text, line| text + &line) {
         suite.set_system_out(text);
     }
@@ -48,7 +51,9 @@ pub fn junit(summary: &Summary, findings: &[Finding]) -> Result<String, JunitErr
         suite.add_property(Property::new("interrupted", "true"));
     }
     if summary.sole_command().is_none() {
-        suite.add_test_cases(findings.iter().map(|finding| test_case(&run.suite, finding)));
+        suite.add_test_cases(
+            findings.iter().map(|finding| test_case(&run.suite, finding, summary.waiver_syntax())),
+        );
     }
     suite.add_test_cases(summary.command.iter().map(|it| command_case(&run.suite, it)));
     encode([suite])
@@ -73,7 +78,9 @@ pub fn junit_of_findings(
 ) -> Result<String, JunitError> {
     let mut suite = TestSuite::new(name);
     suite.set_time(Duration::from_millis(duration_ms));
-    suite.add_test_cases(findings.iter().map(|finding| test_case(name, finding)));
+    suite.add_test_cases(
+        findings.iter().map(|finding| test_case(name, finding, WaiverSyntax::Option)),
+    );
     encode([suite])
 }
 
@@ -87,8 +94,8 @@ pub(crate) fn encode(suites: impl IntoIterator<Item = TestSuite>) -> Result<Stri
     Ok(xml.replace(|it: char| is_unprintable(it) && !it.is_ascii_whitespace(), "\u{fffd}"))
 }
 
-fn test_case(suite: &str, finding: &Finding) -> TestCase {
-    let mut case = TestCase::new(wording::checker(finding), status(finding));
+fn test_case(suite: &str, finding: &Finding, syntax: WaiverSyntax) -> TestCase {
+    let mut case = TestCase::new(wording::checker(finding), status(finding, syntax));
     case.set_classname(format!("schism.{suite}"));
     case.set_system_out(output(finding));
     case
@@ -104,7 +111,7 @@ fn output(finding: &Finding) -> String {
     tables.iter().fold(text, |text, it| text + "\n\n" + &it.text(Style::PLAIN))
 }
 
-fn status(finding: &Finding) -> TestCaseStatus {
+fn status(finding: &Finding, syntax: WaiverSyntax) -> TestCaseStatus {
     let kind = match finding.verdict() {
         Verdict::Valid => return TestCaseStatus::success(),
         Verdict::Unknown => NonSuccessKind::Error,
@@ -115,17 +122,17 @@ fn status(finding: &Finding) -> TestCaseStatus {
     let named = || first.map_or("violation", |anomaly| anomaly.name.as_str());
     status.set_type(if finding.verdict() == Verdict::Unknown { "unknown" } else { named() });
     status.set_message(first.map_or_else(|| finding.summary_with_reasons(), wording::anomaly));
-    status.set_description(description(finding));
+    status.set_description(description(finding, syntax));
     status
 }
 
 /// Returns a paragraph for each anomaly, or else the summary and any remedies.
-fn description(finding: &Finding) -> String {
+fn description(finding: &Finding, syntax: WaiverSyntax) -> String {
     if finding.verdict() == Verdict::Unknown && finding.anomalies.is_empty() {
         return format!(
             "{}\n{}",
             finding.summary_with_reasons(),
-            gaps::remedies(&finding.undecided, WaiverSyntax::Key).join("\n")
+            gaps::remedies(&finding.undecided, syntax).join("\n")
         );
     }
     let paragraphs: Vec<_> = finding

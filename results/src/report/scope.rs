@@ -55,25 +55,25 @@ impl<'a> Scope<'a> {
         scope.not_attempted.push(other_faults(summary));
         for verdict in [Verdict::Invalid, Verdict::Unknown, Verdict::Valid] {
             for finding in findings.iter().filter(|it| it.verdict() == verdict) {
-                scope.add(finding);
+                scope.add(finding, summary.waiver_syntax());
             }
         }
-        if let Some(idle) = findings.iter().find(|it| it.reasons().contains(&Reason::NoWorkload)) {
+        let idle = findings.iter().find(|it| it.reasons().contains(&Reason::NoWorkload));
+        if idle.is_some() || summary.command.as_ref().is_some_and(|it| it.is_alone) {
             scope.not_attempted = vec![CommandResult::NOT_CHECKED.to_owned()];
-            if summary.verdict == Verdict::Unknown {
-                scope.verdict = "Not checked";
-                scope.properties.clear();
-                scope.gaps.clone_from(&summary.not_checked);
-                let detail = &idle.summary;
-                // The remark on a failed command would repeat the first sentence.
-                let has_remark = idle.reasons().len() > 1 && !scope.has_failed_command;
-                scope.meaning = if has_remark {
-                    format!("No property was checked: {detail}.")
-                } else {
-                    "No workload ran, so no property was checked.".to_owned()
-                };
-                scope.gaps.extend(summary.command.is_none().then(|| remedies(idle)));
-            }
+        }
+        let mut reasons = findings.iter().flat_map(Finding::reasons);
+        let is_only_idle =
+            summary.verdict == Verdict::Unknown && reasons.all(|it| it == Reason::NoWorkload);
+        if summary.sole_command().is_some() || idle.is_some() && is_only_idle {
+            scope.verdict = "Not checked";
+            "No workload ran, so no property was checked.".clone_into(&mut scope.meaning);
+            scope.properties.clear();
+            scope.supporting.clear();
+            scope.gaps.clone_from(&summary.not_checked);
+            scope.gaps.extend(findings.iter().flat_map(|it| gaps::waived(&it.waived)));
+            let idle = idle.filter(|_| summary.command.is_none());
+            scope.gaps.extend(idle.map(|it| remedies(it, summary.waiver_syntax())));
         }
         if let Some(command) = summary.leading_command() {
             scope.verdict = command.word();
@@ -85,7 +85,7 @@ impl<'a> Scope<'a> {
         scope
     }
 
-    fn add(&mut self, finding: &'a Finding) {
+    fn add(&mut self, finding: &'a Finding, syntax: WaiverSyntax) {
         let is_measurement =
             finding.verdict() == Verdict::Valid && MEASUREMENTS.contains(&&*finding.checker);
         if is_measurement || is_passed_self_check(finding) {
@@ -99,14 +99,14 @@ impl<'a> Scope<'a> {
                 "{} could not be decided: {}. {}",
                 wording::checker(finding),
                 wording::summary(finding),
-                remedies(finding)
+                remedies(finding, syntax)
             ));
         }
     }
 }
 
-fn remedies(finding: &Finding) -> String {
-    gaps::remedies(&finding.undecided, WaiverSyntax::Key).join(" ")
+fn remedies(finding: &Finding, syntax: WaiverSyntax) -> String {
+    gaps::remedies(&finding.undecided, syntax).join(" ")
 }
 
 fn unchecked_reads(summary: &Summary, findings: &[Finding]) -> Vec<String> {

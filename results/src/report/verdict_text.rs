@@ -54,7 +54,7 @@ pub fn verdict_text(
         &summary.faults,
         &summary.contexts,
         "findings.json",
-        WaiverSyntax::Key,
+        summary.waiver_syntax(),
         style,
     );
     run_text(summary, findings, &body, report_path, style)
@@ -99,7 +99,7 @@ pub fn brief_verdict_text(
         &summary.faults,
         &summary.contexts,
         "findings.json",
-        WaiverSyntax::Key,
+        summary.waiver_syntax(),
         style,
     );
     run_text(summary, findings, &body, report_path, style)
@@ -127,6 +127,7 @@ fn run_text(
     };
     if summary.sole_command().is_some() {
         text.push_str(&style.wrap("  ", &wording::faults(&summary.faults)));
+        text.push_str(&waivers(findings, style));
     } else {
         text.push_str(&numbers(summary, style));
         if summary.verdict == Verdict::Invalid {
@@ -145,7 +146,11 @@ fn run_text(
         text.extend(entries.map(|entry| style.wrap("  - ", &replace_control_characters(entry))));
     }
     if summary.verdict == Verdict::Invalid {
-        text.push_str(&remedies_if_unknown(&summary.unlisted(findings), WaiverSyntax::Key, style));
+        text.push_str(&remedies_if_unknown(
+            &summary.unlisted(findings),
+            summary.waiver_syntax(),
+            style,
+        ));
     }
     text.push_str(&known_failures(summary, findings, style));
     let (report, repeat) = (
@@ -243,12 +248,14 @@ pub(crate) fn in_full(
             &style.wrap("", &replace_control_characters(&wording::more_anomalies(&more, place))),
         );
     }
+    text + &waivers(findings, style) + &remedies_if_unknown(findings, syntax, style)
+}
+
+/// Renders what waivers have accepted, after an empty line.
+fn waivers(findings: &[Finding], style: Style) -> String {
     let waived = gaps::waived(&Ruling::of_findings(findings).waived);
-    if !waived.is_empty() {
-        text.push('\n');
-        text.extend(waived.iter().map(|it| style.wrap("", &paragraph(it))));
-    }
-    text + &remedies_if_unknown(findings, syntax, style)
+    let lines: String = waived.iter().map(|it| style.wrap("", &paragraph(it))).collect();
+    if lines.is_empty() { lines } else { format!("\n{lines}") }
 }
 
 /// Renders the remedies of `findings`, unless a violation matters more.

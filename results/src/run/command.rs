@@ -1,9 +1,10 @@
 //! The result of the user's command under `schism up`, which usually runs their tests.
 //!
-//! It is no verdict: a command that passes is never called valid, and hides no violation.
+//! No checker sees its requests, so a session without a workload is called passed, and never valid. A command that
+//! succeeds hides neither a violation nor a gap.
 
 use checker::notes::CommandExit;
-use checker::{Finding, History, Reason};
+use checker::{Finding, History, Reason, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::text::printable;
@@ -20,6 +21,9 @@ pub struct CommandResult {
     pub exit_code: u8,
     /// Whether no workload ran beside it.
     pub is_alone: bool,
+    /// Whether the harness has found a violation, or a gap that is neither waived nor the command's own failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_other_result: bool,
 }
 
 impl CommandResult {
@@ -28,13 +32,25 @@ impl CommandResult {
 
     pub(crate) fn of(history: &History, findings: &[Finding]) -> Option<CommandResult> {
         let exit = history.notes_of::<CommandExit>().next()?;
-        let mut reasons = findings.iter().flat_map(Finding::reasons);
-        let is_alone = reasons.any(|it| it == Reason::NoWorkload);
-        Some(CommandResult { line: exit.command, exit_code: exit.code, is_alone })
+        let is_other_result = |finding: &Finding| {
+            let is_own = |it: &Reason| matches!(it, Reason::CommandFailed | Reason::NoWorkload);
+            !finding.anomalies.is_empty() || !finding.reasons().iter().all(is_own)
+        };
+        Some(CommandResult {
+            line: exit.command,
+            exit_code: exit.code,
+            is_alone: history.operations().is_empty(),
+            has_other_result: findings.iter().any(is_other_result),
+        })
+    }
+
+    /// Returns the verdict of its own test case.
+    pub(crate) fn verdict(&self) -> Verdict {
+        Verdict::of(self.exit_code != 0, &[])
     }
 
     pub(crate) fn has_passed(&self) -> bool {
-        self.exit_code == 0
+        self.verdict() == Verdict::Valid
     }
 
     /// Returns the first word of a report on this command.
@@ -52,11 +68,14 @@ impl CommandResult {
 
     /// Says how it has ended.
     pub fn sentence(&self) -> String {
-        let line =
-            if self.line.is_empty() { String::new() } else { format!(" “{}”", self.name()) };
+        let subject = match &*self.line {
+            "" => "The shell".to_owned(),
+            _ => format!("The command “{}”", self.name()),
+        };
         match self.exit_code {
-            0 => format!("The command{line} succeeded."),
-            code => format!("The command{line} failed with exit code {code}."),
+            0 if self.line.is_empty() => format!("{subject} exited with code 0."),
+            0 => format!("{subject} succeeded."),
+            code => format!("{subject} failed with exit code {code}."),
         }
     }
 }

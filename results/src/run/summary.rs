@@ -6,7 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use checker::{FaultWindow, Finding, Function, History, Operation, Outcome, Starvation, Verdict};
+use checker::{
+    FaultWindow, Finding, Function, History, Operation, Outcome, Starvation, Verdict, WaiverSyntax,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::counterexample::context::{KeyContext, Losses};
@@ -193,10 +195,15 @@ impl Summary {
     }
 
     /// Returns the user's command if it is the only result of the run: no workload ran, the run is complete, and
-    /// the harness found no violation.
+    /// the harness found nothing.
     pub fn sole_command(&self) -> Option<&CommandResult> {
         let has_other_result = self.verdict == Verdict::Invalid || self.run.interrupted;
-        self.command.as_ref().filter(|it| it.is_alone && !has_other_result)
+        self.command.as_ref().filter(|it| it.is_alone && !it.has_other_result && !has_other_result)
+    }
+
+    /// Returns where the user can write a waiver. The source of a session need not be a suite.
+    pub(crate) fn waiver_syntax(&self) -> WaiverSyntax {
+        if self.command.is_some() { WaiverSyntax::Option } else { WaiverSyntax::Key }
     }
 
     /// Returns the user's command if reports open with its result instead of the verdict.

@@ -27,6 +27,11 @@ macro_rules! with_runs {
             meaning: "A subprocess client never reached its node.",
             remedy: "Fix its `init`, or leave the node out of `placement`.",
         }
+        IdleReplica "idle-replica" {
+            kind: UnmetDemand,
+            meaning: "A replica of a Compose service got no traffic, so it was not tested.",
+            remedy: "Make its callers resolve the service's name for each connection, or run fewer replicas.",
+        }
         StrayKey "stray-key" {
             kind: UnmetDemand,
             meaning: "A workload used a key outside its keyspace.",
@@ -47,8 +52,12 @@ macro_rules! with_runs {
         FaultIncomplete "fault-incomplete" {
             kind: Symptom,
             meaning: "A fault or a membership change never ended, or did not complete.",
-            cases: "A stopping node may die only of SIGTERM or SIGINT.",
             remedy: "Follow the message, or raise `stop-timeout` for a `restart`.",
+        }
+        UncleanShutdown "unclean-shutdown" {
+            kind: Symptom,
+            meaning: "A node that was asked to stop ended with an unusual exit code or signal, and with no sign of a crash.",
+            remedy: "Read its log. If that is how it stops, set the target's `stop-exit-code` or `stop-signal`.",
         }
         DataOutsideDisk "data-outside-disk" {
             kind: UnmetDemand,
@@ -128,6 +137,16 @@ macro_rules! with_runs {
                 check keeps exiting with 0.",
             remedy: "Read its log. List a periodic task in `no-faults`.",
         }
+        CrashAtStart "crash-at-start" {
+            kind: Symptom,
+            meaning: "A node died of a signal such as SIGSEGV during start-up, and its restart policy brought it up.",
+            remedy: "Read its log. If it cannot start without another service, add that to its dependencies.",
+        }
+        CommandFailed "command-failed" {
+            kind: Symptom,
+            meaning: "The command of `schism up` failed, so the session did not do all that it was meant to.",
+            remedy: "Read the command's output.",
+        }
         CommandUnfinished "command-unfinished" {
             kind: Symptom,
             meaning: "A test program or command gave no result.",
@@ -140,6 +159,11 @@ macro_rules! with_runs {
             cases: "Its job had finished, only other templates have a driver or `anytime_` command, or the suite lacks \
                 `test-template`.",
             remedy: "Follow the message.",
+        }
+        AssertionNotEvaluated "assertion-not-evaluated" {
+            kind: UnmetDemand,
+            meaning: "An `always` assertion of a test command was never evaluated, or none of those of a node was.",
+            remedy: "Run a load that reaches it, or make it an `always_or_unreachable`.",
         }
         AssertionsLost "assertions-lost" {
             kind: UnmetDemand,

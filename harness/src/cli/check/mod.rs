@@ -184,16 +184,6 @@ pub(super) fn render(
             .context("failed to write the report")
             .map_err(Failure::harness)?;
     status_line::clear();
-    let has_result = summary.verdict == Verdict::Invalid || summary.sole_command().is_some();
-    if plan.suite.workloads.is_empty() && !has_result {
-        let report = directory.report_html();
-        say(&format!(
-            "Not checked: no workload ran.\n\nReport  {}\nRepeat  {}",
-            report.display(),
-            info.repeat
-        ))?;
-        return Ok(summary.verdict);
-    }
     let render =
         if arguments.verbose { results::verdict_text } else { results::brief_verdict_text };
     say(&render(&summary, findings, &directory.report_html(), style()))?;

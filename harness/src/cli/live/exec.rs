@@ -32,7 +32,8 @@ pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
     let client = arguments.cluster.find().map_err(Failure::usage)?;
     let connection = client.send(&Request::Attach)?;
     let attachment = client.receive_attachment(&connection)?;
-    run_attached(&mut command_or_shell(&arguments.command), &client, &attachment, &connection)
+    let mut command = command_or_shell(&arguments.command);
+    run_attached(&mut command, &client, &attachment, &connection).map(|it| it.code)
 }
 
 pub(super) fn command_or_shell(words: &[OsString]) -> Command {
@@ -42,13 +43,13 @@ pub(super) fn command_or_shell(words: &[OsString]) -> Command {
     command
 }
 
-/// Runs `command` until it exits or `connection` closes, and returns its exit code.
+/// Runs `command` until it exits or `connection` closes.
 pub(super) fn run_attached(
     command: &mut Command,
     client: &Client,
     attachment: &Attachment,
     connection: &UnixStream,
-) -> Result<u8, Failure> {
+) -> Result<attach::Exit, Failure> {
     command.env(CLUSTER_VARIABLE, &client.name).env(DIRECTORY_VARIABLE, &client.sockets.path);
     command.envs(path_with_this_program().map(|path| ("PATH", path)));
     command.envs(&attachment.connection).envs(&attachment.exported);

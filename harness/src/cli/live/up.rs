@@ -25,7 +25,7 @@ use super::source;
 use crate::cli::check::JudgeArguments;
 use crate::cli::input::seed;
 use crate::cli::invocation::{command_line_with, quote, runs_option};
-use crate::cli::result::{Output, Reporter, ResultOptions};
+use crate::cli::result::{Output, Reporter, ResultOptions, WaiveOption};
 use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
 use crate::cli::variables::Variables;
 use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, network, print_error};
@@ -45,7 +45,7 @@ const SAVED_SUITE: &str = "suite.yaml";
 #[derive(Debug, Args)]
 #[command(
     after_help = "`schism ctl` injects the faults; a suite's own schedule does not run. The cluster stops when \
-    the command exits. Without a workload, the exit code is the command's.\n\n\
+    the command exits. The exit code is the verdict's, or that of a failed command.\n\n\
     Examples:\n  schism up\n  schism up etcd -- pytest"
 )]
 pub(crate) struct UpArguments {
@@ -80,6 +80,8 @@ pub(crate) struct UpArguments {
     network_mode: NetworkMode,
     #[command(flatten)]
     judge: JudgeArguments,
+    #[command(flatten)]
+    waive: WaiveOption,
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -128,6 +130,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
 impl UpArguments {
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
         let mut suite = source::load(&self.sources, &self.variables.values())?;
+        suite.waive.extend_from_slice(&self.waive.waivers);
         ensure!(
             !self.workload || !suite.workloads.is_empty(),
             "{} has no workload",
@@ -145,6 +148,12 @@ impl UpArguments {
             idle.phases.recovery = Duration::ZERO;
             idle
         };
+        ensure!(
+            self.result.results.is_none()
+                || !self.command.is_empty()
+                || !running.workloads.is_empty(),
+            "--results needs a test: give a command after `--`, or run a workload"
+        );
         Ok((suite, Plan::live(&running, seed, self.fault_tags(&running))))
     }
 
@@ -178,7 +187,12 @@ impl Launch<'_> {
             }
             run_attached(&mut command, client, &attachment, &connection)
         });
-        let exit_code = *result.as_ref().unwrap_or(&HARNESS_FAILED);
+        if result.as_ref().is_ok_and(|it| it.is_cancelled) {
+            // The exit code says nothing about the cluster. If this fails, the harness has ended.
+            let _ = harness.interrupt();
+            return;
+        }
+        let exit_code = result.as_ref().map_or(HARNESS_FAILED, |it| it.code);
         if let (Ok(_), Err(failure)) = (client.send(&Request::Finish { exit_code }), result) {
             print_error(&failure.to_string());
         }
@@ -226,7 +240,11 @@ impl Launch<'_> {
         let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
         let Outcome { recording, exit_code: command_code } =
             std::mem::take(&mut *session.outcome());
-        let plan = self.save(&recording).map_err(Failure::harness)?;
+        let plan = self.save(&recording).map_err(|error| match &ending.error {
+            // A full disk may be the cause of both.
+            Some(cause) => Failure::harness(error.context(cause.clone())),
+            None => Failure::harness(error),
+        })?;
         let repeat = self.repeat_command(command_code);
         let result = check_run(&plan, directory, &ending, &repeat, arguments.judge, Some(progress));
         let status = reporter.add_run(directory.path(), &arguments.sources.join(" "));
@@ -237,7 +255,10 @@ impl Launch<'_> {
                 "note: this verdict assumes that only the workload changed {keys}"
             ));
         }
-        Ok(self.conclude(verdict_code, command_code, reporter))
+        let Some(failed) = command_code.filter(|it| *it != 0) else { return Ok(verdict_code) };
+        // The failed command is a case of the result. Its own code says more, unless there is a violation too.
+        reporter.exit_code = (verdict_code != exit_code(Verdict::Invalid)).then_some(failed);
+        Ok(exit_code(Verdict::Invalid))
     }
 
     /// Writes the suite that repeats the steps, and the plan of what has run. Returns that plan.
@@ -267,26 +288,5 @@ impl Launch<'_> {
         let UpArguments { runs, network_mode, judge, .. } = self.arguments;
         let options = runs_option(runs) + network_mode.words() + &judge.words();
         format!("{} {call}{options}", command_name())
-    }
-
-    /// Decides whose exit code counts. Returns the code of the recorded result.
-    fn conclude(&self, verdict_code: u8, command_code: Option<u8>, reporter: &mut Reporter) -> u8 {
-        let invalid = exit_code(Verdict::Invalid);
-        let Some(command_code) = command_code else { return verdict_code };
-        let is_checked = !self.plan.suite.workloads.is_empty();
-        if command_code != 0 {
-            let is_violated = is_checked && verdict_code == invalid;
-            reporter.exit_code = Some(if is_violated { invalid } else { command_code });
-            return invalid;
-        }
-        if !is_checked {
-            reporter.exit_code = Some(0);
-            if verdict_code == invalid {
-                print_error(
-                    "warning: a node has failed, but without a workload the exit code is the command's",
-                );
-            }
-        }
-        verdict_code
     }
 }

@@ -171,9 +171,12 @@ impl Reporter {
             run.apply_known_failures(&summary, &findings);
         }
         self.run_report = Some(results::markdown(&summary, &findings));
-        let mut cases = Vec::from_iter(Run::of_command(&summary));
+        let mut cases = Vec::from_iter(Run::of_command(&summary, &findings));
         for case in &mut cases {
             case.directory.clone_from(&run.directory);
+            if summary.sole_command().is_some() {
+                case.scope.known.clone_from(&run.scope.known);
+            }
         }
         if summary.sole_command().is_none() {
             cases.insert(0, run);

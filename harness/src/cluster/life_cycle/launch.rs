@@ -65,7 +65,9 @@ impl Cluster {
     pub(crate) fn check_exits(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.failed_start()? {
-                return Err(node.start_error(&why));
+                let error = node.start_error(&why);
+                self.check_space(true)?;
+                return Err(error);
             }
         }
         Ok(())

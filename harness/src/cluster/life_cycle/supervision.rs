@@ -40,7 +40,7 @@ pub(crate) struct Supervision {
     delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
-    pub(super) crashes: Vec<Exit>,
+    pub(in crate::cluster) crashes: Vec<Exit>,
     /// The exits that a restart has followed, and that were no violation.
     pub(crate) tolerated: Vec<Exit>,
     after_start: JoinSet<()>,
@@ -59,6 +59,8 @@ pub(crate) struct Exit {
     pub(crate) time: Instant,
     pub(crate) uptime: Duration,
     pub(crate) is_during_test: bool,
+    /// Whether the node had been asked to stop.
+    pub(crate) is_shutdown: bool,
 }
 
 impl Cluster {
@@ -67,7 +69,7 @@ impl Cluster {
         for node in self.nodes.values_mut() {
             node.supervise().await?;
         }
-        Ok(())
+        Ok(self.check_space(false)?)
     }
 
     /// Awaits `work`, and applies the restart policies meanwhile.
@@ -105,18 +107,22 @@ impl Cluster {
     pub(crate) fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
-            node.handle_exit()?;
-            for Exit { status, ending, .. } in node.supervision.crashes.drain(..) {
+            if node.is_started {
+                node.handle_exit()?;
+            }
+            for Exit { status, ending, is_shutdown, .. } in node.supervision.crashes.drain(..) {
                 // This file is only for people who read the logs. What counts is recorded in the history.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
+                let when = if is_shutdown { " during its shutdown" } else { "" };
                 crashes.push(notes::Crash {
                     node: name.clone(),
-                    status: status.to_string(),
+                    status: format!("{status}{when}"),
                     cause: ending.cause,
                     last_output: ending.excerpt,
                 });
             }
         }
+        self.check_space(!crashes.is_empty())?;
         Ok(crashes)
     }
 }
@@ -196,8 +202,14 @@ impl Node {
             self.probe.target.deployment().job_hint
         );
         let is_during_test = self.supervision.has_test_begun;
-        let exit =
-            Exit { status, ending: self.ending(), time: Instant::now(), uptime, is_during_test };
+        let exit = Exit {
+            status,
+            ending: self.ending(),
+            time: Instant::now(),
+            uptime,
+            is_during_test,
+            is_shutdown: false,
+        };
         let is_allowed = status.code.is_some_and(|code| self.launch.may_exit.allows(code));
         if is_restarting && (is_allowed || !is_during_test) {
             self.supervision.tolerated.push(exit);

@@ -6,6 +6,7 @@ mod identity;
 mod last_output;
 mod runner;
 mod server;
+mod shutdown;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -17,7 +18,7 @@ use results::events::{EventKind, Journal};
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 
-use crate::cluster::instance::{Ended, LOG, ProcessOrder, Request, write_file};
+use crate::cluster::instance::{Ended, ProcessOrder, Request, write_file};
 use crate::cluster::life_cycle::Supervision;
 use crate::cluster::marks;
 use crate::cluster::members::MemberState;
@@ -27,6 +28,8 @@ use crate::cluster::tasks::JoinSet;
 use crate::plan::targets::{Capability, Launch};
 pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
+pub(crate) use shutdown::has_fatal_signal;
+pub(super) use shutdown::{PANICKED, Stopping};
 
 /// One node of a cluster.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
@@ -51,6 +54,8 @@ pub(crate) struct Node {
     pub(super) restart: Option<PendingRestart>,
     /// The results of its shutdowns, until their faults take them.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
+    /// The gaps of its shutdowns, until the run records them.
+    unclean_shutdowns: Vec<checker::Undecided>,
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether `file-corruption` has changed a file since the disk was last replaced.
@@ -99,6 +104,7 @@ impl Node {
             settles_new_disks: false,
             restart: None,
             shutdowns: BTreeMap::new(),
+            unclean_shutdowns: Vec::new(),
             has_damaged_disk: false,
             keeps_corruption: false,
             is_rolled_back: false,
@@ -116,7 +122,7 @@ impl Node {
     pub(super) async fn start(&mut self) -> Result<()> {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
         self.hits_before = self.hits().unwrap_or_default();
-        self.log_start = self.directory.join(LOG).metadata().map_or(0, |it| it.len());
+        self.log_start = self.log_length();
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
             self.runner.ask::<()>(Request::Export(exported))?;
@@ -167,9 +173,18 @@ impl Node {
         if !self.is_started {
             return self.hold();
         }
-        let Ended { was_running, exit } = self.end_process(ProcessOrder::Terminate).await?;
+        let Ended { was_running, exit } = self.shut_down(Stopping::WithPeers).await?;
         self.is_started = !was_running;
         Ok(self.hold()?.or(was_running.then_some(exit)))
+    }
+
+    async fn shut_down(&mut self, stopping: Stopping) -> Result<Ended> {
+        let log_length = self.log_length();
+        let ended = self.end_process(ProcessOrder::Terminate).await?;
+        if ended.was_running {
+            self.check_shutdown(ended.exit, log_length, stopping)?;
+        }
+        Ok(ended)
     }
 
     /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be
@@ -237,9 +252,9 @@ impl Node {
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
-    pub(super) async fn stop(&mut self) -> Result<()> {
+    pub(super) async fn stop(&mut self, stopping: Stopping) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
-            let Ended { exit, .. } = self.end_process(ProcessOrder::Terminate).await?;
+            let Ended { exit, .. } = self.shut_down(stopping).await?;
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             noted.context("failed to record the node's exit status")?;
         }
@@ -292,7 +307,7 @@ mod tests {
     use sandbox::process::Start;
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
-    const PANICKED: ExitEvidence = ExitEvidence { code: Some(101), signal: None };
+    const PANICKED: ExitEvidence = ExitEvidence { code: Some(super::PANICKED), signal: None };
 
     /// Returns a node whose process is a shell that runs `script`, with a disk that takes orders.
     async fn node(home: &Path, script: &str) -> Node {

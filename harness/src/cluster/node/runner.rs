@@ -79,7 +79,7 @@ impl Runner {
         }
     }
 
-    pub(super) fn is_remote(&self) -> bool {
+    pub(in crate::cluster) fn is_remote(&self) -> bool {
         matches!(self, Runner::Remote(_))
     }
 }

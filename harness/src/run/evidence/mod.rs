@@ -18,7 +18,7 @@ pub(crate) mod workload_history;
 
 use std::collections::BTreeSet;
 
-use checker::notes::{CrashState, Limits};
+use checker::notes::{CommandExit, CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
 use sandbox::network::fabric::CLIENTS;
@@ -36,8 +36,7 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     }
     let recorded = recorded_gaps(history);
     if plan.suite.workloads.is_empty() {
-        let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
-        return [Finding::unknown("activity", &idle)].into_iter().chain(recorded).collect();
+        return without_workload(history).into_iter().chain(recorded).collect();
     }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
@@ -52,6 +51,18 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     ];
     findings.extend(gaps.iter().flatten().map(|it| Finding::unknown("activity", it)));
     findings
+}
+
+/// Returns what a run without a workload lacks. In a session, the user's command takes the place of the workload. It
+/// need not meet the faults that it injects, but these must complete.
+fn without_workload(history: &History) -> Option<Finding> {
+    if !history.has_note::<CommandExit>() {
+        let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
+        return Some(Finding::unknown("activity", &idle));
+    }
+    let faults = checker::Faults::new().check(history);
+    let incomplete = faults.undecided.iter().find(|it| it.reason == Reason::FaultIncomplete)?;
+    Some(Finding::unknown(&faults.checker, incomplete))
 }
 
 /// Returns the checker that requires each fault of `plan` to take effect.

@@ -11,7 +11,7 @@ use checker::Reason;
 use checker::notes::Crash;
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::catch_up;
+use crate::cluster::{catch_up, has_fatal_signal};
 use crate::run::GLANCE;
 use crate::run::supervisor::Supervisor;
 
@@ -35,7 +35,8 @@ impl StabilityWatch {
     pub(crate) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
-        let may_be_valid = !supervisor.nemesis.has_seen_crash() && !suite.workloads.is_empty();
+        let is_test = !suite.workloads.is_empty() || supervisor.run.session.is_some();
+        let may_be_valid = is_test && !supervisor.nemesis.has_seen_crash();
         if !may_be_valid || !suite.expects_recovery() {
             return Ok(true);
         }
@@ -75,8 +76,9 @@ impl StabilityWatch {
     async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
         let node = &supervisor.cluster.nodes()[&crash.node];
         let mut exits = node.supervision.tolerated.iter().filter(|it| it.time > self.start);
+        let gap = |detail: String| Reason::NodeKeepsExiting.because(detail).on(&crash.node);
         if node.launch.may_be_job && exits.all(|it| it.status.code == Some(0)) {
-            return supervisor.run.recorder.gap(Reason::NodeKeepsExiting.because(format!(
+            return supervisor.run.recorder.gap(gap(format!(
                 "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
                 crash.node
             )));
@@ -89,10 +91,10 @@ impl StabilityWatch {
         });
         match catch_up::lag(&catch_up::ask(&peers).await) {
             None => supervisor.nemesis.record_crash(crash),
-            Some(why) => supervisor.run.recorder.gap(
-                Reason::NodeKeepsExiting
-                    .because(format!("{} keeps exiting, perhaps because {why}", crash.node)),
-            ),
+            Some(why) => {
+                let detail = format!("{} keeps exiting, perhaps because {why}", crash.node);
+                supervisor.run.recorder.gap(gap(detail))
+            }
         }
     }
 
@@ -127,7 +129,12 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
     }
     for (name, node) in supervisor.cluster.nodes() {
         let exits = &node.supervision.tolerated;
-        if exits.iter().any(|it| !it.is_during_test) {
+        let mut at_start = exits.iter().filter(|it| !it.is_during_test);
+        // A service may exit until its peers are up, and rely on its policy. A fatal signal is no such exit.
+        if let Some(exit) = at_start.clone().find(|it| has_fatal_signal(it.status)) {
+            let detail = format!("{name} {} during start-up: {}", exit.status, exit.ending.excerpt);
+            supervisor.run.recorder.gap(Reason::CrashAtStart.because(detail).on(name))?;
+        } else if at_start.next().is_some() {
             supervisor.run.recorder.gap(checker::Gap::scope(format!(
                 "why {name} exited during start-up, before its restart policy brought it up"
             )))?;

@@ -1,6 +1,7 @@
-//! Lists the replicas that got no traffic, because a verdict says nothing about them.
+//! Records the replicas that got no traffic, because a verdict says nothing about them.
 
 use anyhow::Result;
+use checker::Reason;
 use checker::notes::Backends;
 
 use crate::run::supervisor::Supervisor;
@@ -23,9 +24,8 @@ pub(crate) fn record(supervisor: &mut Supervisor<'_>) -> Result<()> {
         if let Ok(instance) = cluster.local_instance(&name)
             && instance.is_idle_replica()?
         {
-            run.recorder.gap(checker::Gap::scope(format!(
-                "the replica {name}, which got no traffic; its callers may keep the first address that they resolve"
-            )))?;
+            let detail = format!("the replica {name} got no traffic");
+            run.recorder.gap(Reason::IdleReplica.because(detail).on(name))?;
         }
     }
     Ok(())

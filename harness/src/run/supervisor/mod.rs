@@ -11,6 +11,7 @@ pub(crate) mod idle_replicas;
 pub(crate) mod leader_changes;
 pub(crate) mod machine_load;
 pub(crate) mod probe_client;
+pub(crate) mod ready_nodes;
 pub(crate) mod recovery_timer;
 
 use std::time::Duration;
@@ -77,7 +78,7 @@ impl<'r> Supervisor<'r> {
         }
     }
 
-    /// Records the nodes that have exited unexpectedly since the last call.
+    /// Records the nodes that have exited unexpectedly or shut down uncleanly since the last call.
     pub(crate) fn record_crashes(&mut self) -> Result<()> {
         for crash in self.cluster.take_crashes()? {
             self.nemesis.record_crash(&crash)?;
@@ -89,7 +90,10 @@ impl<'r> Supervisor<'r> {
                     .warn(&format!("{node} has crashed: {status}; end of its log: {last_output}"));
             }
         }
-        Ok(())
+        self.cluster
+            .take_unclean_shutdowns()
+            .into_iter()
+            .try_for_each(|it| self.run.recorder.gap(it))
     }
 
     /// Heals all faults, and waits for the nodes that were restarted.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Reason, Undecided};
+use itertools::Itertools as _;
 use results::RunDirectory;
 use sandbox::antithesis::templates::{TEMPLATES, programs_of};
 use sandbox::antithesis::{MOUNT_POINT, library, pause_flag, shared_directory};
@@ -125,10 +126,13 @@ impl ContainerWorkloads {
     /// Records skipped commands and lost assertions, which prevent a valid verdict.
     pub(crate) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
         let lost = lost_assertions(&mut supervisor.cluster);
-        let gaps = || self.gaps.union(&lost);
-        let Some(first) = gaps().next() else { return Ok(()) };
-        let details = itertools::join(gaps().map(|it| &it.detail), ". ");
-        supervisor.run.recorder.gap(first.reason.because(&details))
+        // A waiver of one reason must not accept the other.
+        let by_reason = self.gaps.union(&lost).into_group_map_by(|it| it.reason);
+        for (reason, gaps) in by_reason.into_iter().sorted() {
+            let details = gaps.iter().map(|it| &it.detail).join(". ");
+            supervisor.run.recorder.gap(reason.because(details))?;
+        }
+        Ok(())
     }
 
     /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.

@@ -1,5 +1,6 @@
 //! One invocation of a command, as the record holds it.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
@@ -94,6 +95,18 @@ impl Call {
         self.runs.iter().filter(move |run| !self.is_batch() && (!is_united || is_undecided(run)))
     }
 
+    /// Whether it was interrupted, and one of `all` has later done the same to its end. Each has its own `--results`.
+    pub(super) fn is_repeated_by(&self, all: &[Call]) -> bool {
+        let words = |call: &Call| shlex::split(&call.arguments).map(without_results);
+        let is_repetition = |it: &Call| {
+            it.ending == Ending::Complete
+                && it.started > self.started
+                && it.working_directory == self.working_directory
+                && words(it).is_some_and(|it| Some(it) == words(self))
+        };
+        self.ending == Ending::Interrupted && all.iter().any(is_repetition)
+    }
+
     /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
     pub(super) fn missing_state(&self, united: &[MergedExploration]) -> Option<String> {
         let has_state = self.is_shard_of_exploration() && self.ending == Ending::Complete;
@@ -153,7 +166,7 @@ impl Call {
             Ending::Unfinished => {
                 "has no result: it is still running, or it was killed.".to_owned()
             }
-            _ if all.iter().any(is_retry) => return None,
+            _ if all.iter().any(is_retry) || self.is_repeated_by(all) => return None,
             Ending::Interrupted => "was interrupted.".to_owned(),
             Ending::Failed | Ending::WrongUsage => {
                 format!("failed: {}", self.error.as_deref().unwrap_or_default())
@@ -173,4 +186,14 @@ impl Call {
     pub(super) fn kept(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
+}
+
+/// Removes `--results` from the arguments of a call.
+pub(crate) fn without_results<W: AsRef<OsStr>>(mut words: Vec<W>) -> Vec<W> {
+    let mut options = words.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
+    if let Some(at) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
+        let length = if words[at].as_ref() == "--results" { 2 } else { 1 };
+        words.drain(at..words.len().min(at + length));
+    }
+    words
 }

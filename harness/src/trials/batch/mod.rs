@@ -28,7 +28,7 @@ use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use results::batch::{Run, Status};
 
-pub(crate) use call::Ending;
+pub(crate) use call::{Ending, without_results};
 use directory::{attempt_directory, run_directory};
 pub(crate) use directory::{claim, ensure_unused, records};
 pub(crate) use explored::{Explored, MergedExploration};

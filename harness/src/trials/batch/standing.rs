@@ -38,7 +38,13 @@ pub(super) fn report(record: &Record) -> Report {
     let standing = standing(&record.calls, &gaps);
     let united = &record.explorations;
     let calls = record.calls.iter();
-    let cases = calls.flat_map(|call| call.own_cases(united).map(move |run| (run, Some(call))));
+    let cases = calls.flat_map(|call| {
+        let is_repeated = call.is_repeated_by(&record.calls);
+        let cases = call.own_cases(united);
+        cases
+            .filter(move |it| !is_repeated || it.status != Status::CutShort)
+            .map(move |run| (run, Some(call)))
+    });
     let cases = cases.chain(united.iter().flat_map(|it| &it.cases).map(|run| (run, None)));
     let cases = cases
         .map(|(run, call)| (run.subject(), Attempt { status: run.status, run: Some(run), call }));

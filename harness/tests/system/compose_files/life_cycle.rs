@@ -92,6 +92,8 @@ fn a_restart_policy_restarts_a_service_and_hides_no_crash() {
     };
     let project = project(&flaky("true"));
     assert_has(&project.run(0), "why app exited during start-up");
+    project.services(IDLE, &flaky("true").replace("exit 3", "exit 139"));
+    assert_has(&project.run(2), "[reason: crash-at-start]");
     project.0.script("tests/main/parallel_driver_idle", ": >/shared/load");
     project.services(IDLE, &flaky(": >/up; until test -e /s/load; do sleep 0.1; done"));
     assert_has(&project.run(1), "crash");

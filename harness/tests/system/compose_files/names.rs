@@ -43,8 +43,8 @@ fn both_replicas_get_requests() {
 
 #[test]
 #[ignore = "slow tier"]
-fn a_replica_without_traffic_is_not_checked() {
-    let output = project(&unique_identifiers("db-1", "$number")).run(0);
-    assert_has(&output, "the replica db-2, which got no traffic");
+fn a_replica_without_traffic_makes_the_run_unknown() {
+    let output = project(&unique_identifiers("db-1", "$number")).run(2);
+    assert_has(&output, "the replica db-2 got no traffic");
     assert!(!output.contains("the replica db-1"), "{output}");
 }

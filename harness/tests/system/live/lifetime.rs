@@ -51,7 +51,7 @@ fn nothing_survives_sigkill_to_the_process_group_behind_relays() {
 #[test]
 #[ignore = "slow tier"]
 fn nothing_survives_sigint() {
-    assert_nothing_survives("auto", |it| killpg(it, Signal::SIGINT), Some(130));
+    assert_nothing_survives("auto", |it| killpg(it, Signal::SIGINT), Some(255));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod applications;
 mod calls;
 mod external;
+mod gaps;
 mod lifetime;
 mod mechanisms;
 mod power;

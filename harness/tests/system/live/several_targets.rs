@@ -153,6 +153,6 @@ fn the_exit_of_a_sentinel_is_a_crash_of_its_node() {
     let script = "
         redis-cli -h n2 -p 26379 shutdown
         eventually prints 'n2 .*crashed' ctl status";
-    let output = up(&workspace(), "redis --without clock,disk", script, 0);
+    let output = up(&workspace(), "redis --without clock,disk", script, 1);
     assert_has(&output, "the Sentinel has exited with code 0");
 }

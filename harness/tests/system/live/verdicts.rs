@@ -29,20 +29,24 @@ fn with_workload(cluster: &str) -> Workspace {
 
 #[test]
 #[ignore = "slow tier"]
-fn without_a_workload_nothing_is_valid_and_the_exit_code_is_the_commands() {
+fn without_a_workload_a_session_is_passed_and_only_crashes_are_checked() {
     let workspace = workspace();
     let output = up(&workspace, "", "prints n1,n2,n3,n4,n5 echo $SCHISM_NODE_NAMES", 0);
     assert_has(&output, "Passed.");
     assert_eq!(workspace.record("runs/dynamo/latest")["verdict"], "passed");
-    assert!(!workspace.read("runs/dynamo/latest/findings.json").contains("\"valid\""));
+    let findings = workspace.read("runs/dynamo/latest/findings.json");
+    assert!(
+        findings.matches("\"checker\"").count() == 1 && findings.contains("crashes"),
+        "{findings}"
+    );
     for file in ["report.html", "report.md", "junit.xml"] {
         let text = workspace.read(&format!("runs/dynamo/latest/{file}"));
         assert!(!["Valid", "<error", "<failure"].iter().any(|it| text.contains(it)), "{text}");
     }
     workspace.schism("report runs/dynamo/latest", 0);
     let mut shell = schism(&workspace, "up small.yaml");
-    assert_has(&expect(shell.env("SHELL", "true"), 0).out, "Not checked");
-    assert_eq!(workspace.totals("runs/small/latest"), "1 unknown");
+    assert_has(&expect(shell.env("SHELL", "true"), 0).out, "Passed. The shell exited");
+    assert_eq!(workspace.totals("runs/small/latest"), "1 passed");
 }
 
 #[test]
@@ -108,13 +112,13 @@ fn a_crash_without_a_workload_is_announced_and_recorded() {
     let mark = format!("live-{}", std::process::id());
     let mut command = schism(&workspace, "up small.yaml");
     command.env("SCHISM_RUN", &mark).stderr(std::fs::File::create(workspace.path("log")).unwrap());
-    let cluster = Running::start(&mut command, "true");
+    let mut cluster = Running::start(&mut command, "true");
     let node = processes_of(&mark).into_iter().find(|it| it.command.contains("nodes/n2/")).unwrap();
     kill(Pid::from_raw(node.pid.cast_signed()), Signal::SIGKILL).unwrap();
     expect(&mut schism(&workspace, "ctl await exit n2"), 0);
     assert_has(&expect(&mut schism(&workspace, "ctl status"), 0).out, "crashed");
     assert_has(&expect(&mut schism(&workspace, "ctl heal"), 1).err, "n2 has crashed");
-    cluster.finish();
+    assert_eq!(cluster.0.wait().unwrap().code(), Some(1));
     assert_has(&workspace.read("log"), "warning: n2 has crashed");
     assert_eq!(workspace.totals("runs/small/latest"), "1 invalid, 1 passed");
     assert_has(&workspace.read("runs/small/latest/report.html"), "<h1>Invalid");

@@ -73,19 +73,29 @@ impl Background {
         }
     }
 
-    fn interrupt(&self) -> nix::Result<()> {
+    /// Sends SIGINT to the child.
+    pub fn interrupt(&self) -> nix::Result<()> {
         kill(self.process, Signal::SIGINT)
     }
 }
 
-/// Runs `command`, and returns its exit code as a shell would.
+/// How a command has ended.
+#[derive(Clone, Copy, Debug)]
+pub struct Exit {
+    /// Its exit code, as a shell reports it.
+    pub code: u8,
+    /// Whether it has failed after this process got a signal, such as from Ctrl-C or a CI server.
+    pub is_cancelled: bool,
+}
+
+/// Runs `command` to its end.
 ///
 /// All its descendants are killed when it exits, when this process dies, or when `lifeline` becomes readable.
 pub fn run(
     command: &mut Command,
     network: Option<&NetworkAccess>,
     lifeline: BorrowedFd<'_>,
-) -> Result<u8> {
+) -> Result<Exit> {
     assert_single_threaded()?;
     let signals = Signals::block()?;
     let (caller_lifeline, held_by_caller) = io::pipe()?;
@@ -94,14 +104,19 @@ pub fn run(
         let lifelines = [lifeline, caller_lifeline.as_fd()];
         std::process::exit(reaper::run(command, network, &lifelines).into());
     };
+    let mut was_signalled = false;
     loop {
         if let Some(code) = shell_code(waitpid(reaper, Some(WaitPidFlag::WNOHANG))?) {
-            signals.discard_pending()?;
-            return Ok(code);
+            // A signal to the whole group may end the command before it is read here.
+            was_signalled |= signals.take_pending()?;
+            return Ok(Exit { code, is_cancelled: was_signalled && code != 0 });
         }
-        // The terminal signals the command itself, which may handle Ctrl-C and go on.
-        if let Wakeup::Signal { signal, is_from_keyboard: false } = signals.wait(&[], None)? {
-            kill(reaper, signal)?;
+        if let Wakeup::Signal { signal, is_from_keyboard } = signals.wait(&[], None)? {
+            was_signalled = true;
+            // The terminal signals the command itself, which may handle Ctrl-C and go on.
+            if !is_from_keyboard {
+                kill(reaper, signal)?;
+            }
         }
     }
 }

@@ -64,9 +64,13 @@ impl Signals {
         })
     }
 
-    pub(super) fn discard_pending(&self) -> nix::Result<()> {
-        while self.pending.read_signal()?.is_some() {}
-        Ok(())
+    /// Reads all pending signals. Returns whether one of them ends a process.
+    pub(super) fn take_pending(&self) -> nix::Result<bool> {
+        let mut is_ending = false;
+        while let Some(info) = self.pending.read_signal()? {
+            is_ending |= info.ssi_signo != Signal::SIGCHLD as u32;
+        }
+        Ok(is_ending)
     }
 }
 

@@ -30,6 +30,8 @@ const DEADLINES_MAX: u32 = 4;
 pub(crate) struct ElectionWatch {
     recorder: Recorder,
     deadline: Option<Duration>,
+    /// For how long several leaders are tolerated without a deadline.
+    rivalry_max: Duration,
     /// The groups that have had a leader. Others may need none, or have a broken check.
     led_groups: BTreeSet<String>,
     /// By the name of the group.
@@ -42,6 +44,12 @@ impl ElectionWatch {
         ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
+            // Without a workload, the cluster only has to settle. Sentinel takes ten seconds to demote an old primary.
+            rivalry_max: if suite.workloads.is_empty() {
+                suite.recovery_timeout()
+            } else {
+                RIVALRY_MAX
+            },
             led_groups: BTreeSet::new(),
             suspicions: BTreeMap::new(),
             has_missed_deadline: false,
@@ -87,6 +95,11 @@ impl ElectionWatch {
         self.suspicions.values().any(|it| !it.has_separate_shards())
     }
 
+    /// Whether a connected majority has yet to settle on one leader, and still has time for that.
+    pub(crate) fn is_settling(&self) -> bool {
+        self.is_pending() && !self.has_missed_deadline
+    }
+
     /// Whether a step that has been due for `waited` may still wait for an election.
     pub(crate) fn may_wait(&self, waited: Duration) -> bool {
         !self.has_missed_deadline
@@ -123,7 +136,7 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.longest > self.deadline.unwrap_or(RIVALRY_MAX)
+        suspicion.longest > self.deadline.unwrap_or(self.rivalry_max)
     }
 
     fn record(&self, suspicion: &Suspicion) -> Result<()> {

@@ -66,13 +66,10 @@ impl<'s> Controller<'s> {
             Request::Finish { exit_code } => {
                 self.session.outcome().exit_code = Some(exit_code);
                 let command = self.session.command.clone();
-                // A shell that ends well has tested nothing.
-                if exit_code != 0 || !command.is_empty() {
-                    supervisor.run.recorder.note(&CommandExit { command, code: exit_code })?;
-                }
+                supervisor.run.recorder.note(&CommandExit { command, code: exit_code })?;
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
-                    supervisor.run.recorder.gap(Reason::CommandUnfinished.because(&reason))?;
+                    supervisor.run.recorder.gap(Reason::CommandFailed.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);
                 self.scenario.finish(&mut supervisor.cluster, &mut supervisor.nemesis).await?;

@@ -64,11 +64,26 @@ fn only_the_usual_exit_code_counts_as_a_clean_shutdown() {
     let program = "-c \"import os, runpy, signal
 signal.signal(signal.SIGTERM, lambda *_: os._exit(3))
 runpy.run_path('server.py')\"";
-    for (usual_code, is_doubted) in [(3, false), (1, true)] {
+    for (usual_code, code) in [(3, 0), (1, 2)] {
         let mut suite = suite(1, "", RESTART);
         suite["cluster"]["target"]["start"] = shell(&SERVE.replace("server.py", program));
         suite["cluster"]["target"]["stop-exit-code"] = json!(usual_code);
-        let history = history(&run(&suite, 0));
-        assert_eq!(history.contains("whether n1 shut down cleanly"), is_doubted, "{history}");
+        let history = history(&run(&suite, code));
+        assert_eq!(history.contains("unclean-shutdown"), code == 2, "{history}");
     }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_panic_during_the_shutdown_is_a_crash() {
+    let program = "-c \"import os, runpy, signal
+signal.signal(signal.SIGTERM, lambda *_: (os.write(1, b'panic: not flushed'), os._exit(2)))
+runpy.run_path('server.py')\"";
+    let only_first = format!(
+        "[ ! -e started ] || {SERVE}; : > started; {}",
+        SERVE.replace("server.py", program)
+    );
+    let mut suite = suite(1, "", RESTART);
+    suite["cluster"]["target"]["start"] = shell(&only_first);
+    assert_has(&history(&run(&suite, 1)), r#""cause":"panic: not flushed""#);
 }

@@ -1,0 +1,158 @@
+//! Decides whether a node that was asked to stop has done so cleanly.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::{Reason, Undecided};
+use nix::sys::signal::Signal;
+use sandbox::process::ExitEvidence;
+use tokio::time::Instant;
+
+use super::Node;
+use crate::cluster::life_cycle::Exit;
+use crate::cluster::members::MemberState;
+
+/// The exit code of a Rust program that has panicked.
+pub(in crate::cluster) const PANICKED: i32 = 101;
+
+/// What else stops while a node does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cluster) enum Stopping {
+    /// Nothing, and the shutdown is the subject of the test.
+    Alone,
+    /// Nodes of its own kind.
+    WithPeers,
+    /// Other services, without which it may fail to finish its work.
+    WithDependencies,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outcome {
+    Clean,
+    Unclean,
+    Crash,
+}
+
+/// Returns the signal that has ended a process. A shell reports that of its child as 128 plus its number.
+fn signal_of(exit: ExitEvidence) -> Option<Signal> {
+    Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()
+}
+
+/// Whether a process has died of an error of its own, such as an invalid memory access or a failed assertion.
+pub(crate) fn has_fatal_signal(exit: ExitEvidence) -> bool {
+    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+    matches!(signal_of(exit), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP))
+}
+
+/// `has_cause` says that the node has logged a fatal message since it was asked to stop.
+fn classify(exit: ExitEvidence, has_cause: bool, stopping: Stopping) -> Outcome {
+    use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+    let is_alone = stopping == Stopping::Alone;
+    match (signal_of(exit), exit.code) {
+        _ if has_fatal_signal(exit) => Outcome::Crash,
+        // Only these two ask a process to end even if it has no handler.
+        (Some(SIGTERM | SIGINT), _) | (None, Some(0)) => Outcome::Clean,
+        // A shell also reports the signal that it has trapped and passed on.
+        (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => Outcome::Clean,
+        (Some(_), _) if is_alone => Outcome::Unclean,
+        // The signal was the harness's: a wrapper has died of the stop signal, or the node was too slow.
+        (Some(_), _) => Outcome::Clean,
+        (None, code)
+            if stopping != Stopping::WithDependencies && (has_cause || code == Some(PANICKED)) =>
+        {
+            Outcome::Crash
+        }
+        // Many servers and wrappers exit with 1 after SIGTERM.
+        (None, Some(1)) if !is_alone => Outcome::Clean,
+        (None, _) => Outcome::Unclean,
+    }
+}
+
+impl Node {
+    /// Keeps a crash or a gap for the cluster to report, unless the shutdown was clean or a fault explains it.
+    /// `log_length` is that of the log when the node was asked to stop.
+    pub(in crate::cluster) fn check_shutdown(
+        &mut self,
+        exit: ExitEvidence,
+        log_length: u64,
+        stopping: Stopping,
+    ) -> Result<()> {
+        let is_usual = exit.code.is_some_and(|code| {
+            self.launch.stop_exit_code.is_some_and(|it| i32::from(it) == code)
+                || self.launch.may_exit.allows(code)
+        });
+        let ending = self.ending_since(log_length);
+        let outcome =
+            classify(exit, ending.as_ref().is_some_and(|it| it.cause.is_some()), stopping);
+        if is_usual || outcome == Outcome::Clean || self.may_fail(exit)? {
+            return Ok(());
+        }
+        let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.ending() });
+        if outcome == Outcome::Crash {
+            let (time, uptime) = (Instant::now(), Duration::ZERO);
+            let crash = Exit {
+                status: exit,
+                ending,
+                time,
+                uptime,
+                is_during_test: true,
+                is_shutdown: true,
+            };
+            self.supervision.crashes.push(crash);
+        } else {
+            let name = &self.probe.node.name;
+            let detail =
+                format!("{name} {exit} during its shutdown; end of its log: {}", ending.excerpt);
+            self.unclean_shutdowns.push(Reason::UncleanShutdown.because(detail).on(name));
+        }
+        Ok(())
+    }
+
+    /// Whether a fault or a membership change may end the process like this.
+    fn may_fail(&mut self, exit: ExitEvidence) -> Result<bool> {
+        let has_bad_disk = self.has_damaged_disk || self.keeps_corruption || self.is_rolled_back;
+        Ok(has_bad_disk
+            || !self.may_exit_by.is_empty()
+            || self.state != MemberState::Member && !has_fatal_signal(exit)
+            || self.has_disk_failed()?)
+    }
+}
+
+impl crate::cluster::Cluster {
+    /// Returns the shutdowns that were neither clean nor a crash. Each is returned once.
+    pub(crate) fn take_unclean_shutdowns(&mut self) -> Vec<Undecided> {
+        self.nodes.values_mut().flat_map(|it| it.unclean_shutdowns.drain(..)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Outcome::{Clean, Crash, Unclean};
+    use super::*;
+
+    #[test]
+    fn an_exit_is_a_crash_only_with_evidence_that_the_harness_did_not_cause() {
+        let code = |it| ExitEvidence { code: Some(it), signal: None };
+        let signal = |it: Signal| ExitEvidence { code: None, signal: Some(it as i32) };
+        for (exit, has_cause, expected) in [
+            (code(0), true, [Clean; 3]),
+            (code(143), true, [Clean; 3]),
+            (code(138), false, [Clean; 3]),
+            (signal(Signal::SIGINT), true, [Clean; 3]),
+            (signal(Signal::SIGSEGV), false, [Crash; 3]),
+            (code(134), false, [Crash; 3]),
+            (signal(Signal::SIGUSR1), false, [Unclean, Clean, Clean]),
+            (signal(Signal::SIGKILL), false, [Unclean, Clean, Clean]),
+            (code(101), false, [Crash, Crash, Unclean]),
+            (code(2), true, [Crash, Crash, Unclean]),
+            (code(1), true, [Crash, Crash, Clean]),
+            (code(1), false, [Unclean, Clean, Clean]),
+            (code(3), false, [Unclean; 3]),
+            (code(255), false, [Unclean; 3]),
+        ] {
+            let outcomes = [Stopping::Alone, Stopping::WithPeers, Stopping::WithDependencies]
+                .map(|it| classify(exit, has_cause, it));
+            assert_eq!(outcomes, expected, "{exit}, {has_cause}");
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Ends a run whose disk is full, before the failures that follow are blamed on the servers.
+//!
+//! Free space alone cannot tell: a server that preallocates a large file fails while some is left. So with little
+//! space, an error in a node's log counts too, unless a fault may have injected it.
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use checker::{Reason, Undecided};
+use nix::sys::statvfs::statvfs;
+use tokio::time::Instant;
+
+use super::Cluster;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// With more free space, a node's error has another cause, such as a limit of its own.
+const LOW_BYTES: u64 = 1 << 30;
+/// A disk that refuses a write of this size is full.
+const PROBE_BYTES: usize = 256 << 10;
+/// How `ENOSPC` appears in logs, in lower case.
+const MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is full"];
+
+/// The disk with the run directory is full.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{}. {}", self.gap(), Reason::ResultsDiskFull.remedy())]
+pub(crate) struct DiskFull {
+    directory: PathBuf,
+    /// How that was noticed.
+    evidence: String,
+}
+
+impl DiskFull {
+    /// Returns the cause of `error` if that is a failed write to a full disk. It keeps the error's text.
+    pub(crate) fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
+        let mut causes = error.chain().filter_map(|it| it.downcast_ref::<io::Error>());
+        let evidence = error.to_string();
+        causes.any(is_out_of_space).then(|| DiskFull { directory: directory.to_owned(), evidence })
+    }
+
+    pub(crate) fn gap(&self) -> Undecided {
+        let DiskFull { directory, evidence } = self;
+        Reason::ResultsDiskFull
+            .because(format!("the disk with {} is full: {evidence}", directory.display()))
+    }
+}
+
+fn is_out_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+}
+
+/// Watches the disk with the run directory.
+pub(crate) struct SpaceWatch {
+    directory: PathBuf,
+    checked_at: Option<Instant>,
+    /// The length of each node's log at the last check.
+    log_lengths: BTreeMap<String, u64>,
+    full: Option<DiskFull>,
+}
+
+impl SpaceWatch {
+    pub(super) fn new(directory: &Path) -> SpaceWatch {
+        SpaceWatch {
+            directory: directory.to_owned(),
+            checked_at: None,
+            log_lengths: BTreeMap::new(),
+            full: None,
+        }
+    }
+
+    /// Returns what has ended the run, if it was this disk.
+    pub(crate) fn full(&self) -> Option<&DiskFull> {
+        self.full.as_ref()
+    }
+
+    /// Returns the free bytes. `None` if the file system does not count them.
+    fn free_bytes(&self) -> Option<u64> {
+        let disk = statvfs(&self.directory).ok().filter(|it| it.blocks() > 0)?;
+        let lacks_inodes = disk.files() > 0 && disk.files_available() == 0;
+        Some(if lacks_inodes {
+            0
+        } else {
+            disk.blocks_available().saturating_mul(disk.fragment_size())
+        })
+    }
+
+    /// Root can use blocks that do not count as free, so only a write can tell.
+    fn refuses_write(&self) -> bool {
+        let file = tempfile::tempfile_in(&self.directory);
+        file.and_then(|mut it| it.write_all(&vec![1; PROBE_BYTES]))
+            .is_err_and(|it| is_out_of_space(&it))
+    }
+}
+
+impl Cluster {
+    /// Fails if the disk is full, or was at an earlier call. Unless it `is_urgent`, it checks only at intervals.
+    pub(super) fn check_space(&mut self, is_urgent: bool) -> Result<(), DiskFull> {
+        let is_due =
+            is_urgent || self.space.checked_at.is_none_or(|it| it.elapsed() >= POLL_INTERVAL);
+        if is_due && self.space.full.is_none() {
+            self.space.checked_at = Some(Instant::now());
+            let directory = self.space.directory.clone();
+            self.space.full =
+                self.find_lack_of_space().map(|evidence| DiskFull { directory, evidence });
+        }
+        self.space.full.clone().map_or(Ok(()), Err)
+    }
+
+    fn find_lack_of_space(&mut self) -> Option<String> {
+        let free_bytes = self.space.free_bytes().filter(|it| *it < LOW_BYTES)?;
+        if free_bytes < PROBE_BYTES as u64 && self.space.refuses_write() {
+            return Some("it has no free space".to_owned());
+        }
+        let mut reporter = None;
+        for (name, node) in self.nodes.iter().filter(|(_, it)| !it.runner.is_remote()) {
+            let length = node.log_length();
+            let start = self.space.log_lengths.insert(name.clone(), length).unwrap_or_default();
+            if length != start {
+                let text = node.log_since(start).to_ascii_lowercase();
+                reporter =
+                    reporter.or(MESSAGES.iter().any(|it| text.contains(it)).then(|| name.clone()));
+            }
+        }
+        let reporter = reporter?;
+        // A node may log the error that a fault has injected into its peer.
+        let is_injected =
+            self.nodes.values_mut().any(|it| it.hits().is_ok_and(|hits| hits.full > 0));
+        (!is_injected).then(|| {
+            format!(
+                "{reporter} has logged that it has no space, and {} MiB are free",
+                free_bytes >> 20
+            )
+        })
+    }
+}

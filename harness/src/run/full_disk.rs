@@ -1,0 +1,54 @@
+//! Withdraws the failures of test commands that a full results disk explains.
+//!
+//! The run ends as soon as the disk is found full, but commands may have met its errors by then. Other violations stand,
+//! because no error excuses a wrong result.
+
+use checker::notes::{Limits, RunNote as _};
+use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
+
+/// How long before the end of the run the disk may have been full.
+const MARGIN_NANOS: u64 = 2_000_000_000;
+
+pub(super) fn withdraw_failed_commands(history: &History, findings: &mut [Finding]) {
+    let full = history.nemesis().iter().find_map(|event| {
+        let mut gaps = Limits::from_event(event)?.undecided.into_iter();
+        Some((event.time, gaps.find(|it| it.reason == Reason::ResultsDiskFull)?))
+    });
+    let Some((time, gap)) = full else { return };
+    let is_explained = |anomaly: &mut Anomaly| {
+        let mut ends = anomaly.witness.iter().map(|it| it.ended.unwrap_or(time));
+        anomaly.kind == AnomalyKind::FailedTestCommand
+            && ends.all(|end| end.saturating_add(MARGIN_NANOS) >= time)
+    };
+    for finding in findings {
+        if finding.anomalies.extract_if(.., is_explained).count() > 0 {
+            finding.undecided.push(gap.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::{Checker as _, Commands, Verdict};
+
+    use super::*;
+
+    #[test]
+    fn only_a_command_that_failed_just_before_the_disk_was_found_full_is_excused() {
+        for (reason, seconds, expected) in [
+            ("results-disk-full", 1, Verdict::Unknown),
+            ("results-disk-full", 9, Verdict::Invalid),
+            ("starved", 1, Verdict::Invalid),
+        ] {
+            let lines = format!(
+                r#"{{"time":1,"process":0,"type":"invoke","f":"run","key":"commands:a"}}
+                {{"time":2,"process":0,"type":"fail","f":"run","key":"commands:a"}}
+                {{"time":{seconds}000000000,"process":"nemesis","type":"info","f":"limits","value":{{"undecided":[{{"reason":"{reason}","detail":"so"}}]}}}}"#
+            );
+            let history = History::parse(lines.as_bytes()).unwrap();
+            let mut findings = [Commands.check(&history)];
+            withdraw_failed_commands(&history, &mut findings);
+            assert_eq!(findings[0].verdict(), expected);
+        }
+    }
+}

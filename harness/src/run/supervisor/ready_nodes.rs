@@ -1,0 +1,45 @@
+//! Checks that the nodes are ready at the end of a session without a workload, where no client would notice a hang.
+
+use anyhow::Result;
+use checker::Reason;
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::tasks::join_all;
+use crate::run::GLANCE;
+use crate::run::supervisor::Supervisor;
+
+/// Waits until the members agree on a leader, and each that runs passes its `ready` check. Records those that do not in `timeouts.recovery`.
+pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
+    let run = supervisor.run;
+    if run.session.is_none() || !run.plan.suite.expects_recovery() {
+        return Ok(());
+    }
+    // Time that the machine has lost does not count against an election.
+    let deadline = Instant::now() + 2 * run.plan.suite.recovery_timeout();
+    while supervisor.elections.is_settling() && Instant::now() < deadline {
+        sleep(GLANCE).await;
+        supervisor.poll().await?;
+    }
+    let deadline = Instant::now() + run.plan.suite.recovery_timeout();
+    let mut pending = supervisor.cluster.probes();
+    // The others may need the node that has crashed.
+    while !supervisor.nemesis.has_seen_crash() {
+        pending.retain(|name, _| supervisor.cluster.is_running_or_restarting(name));
+        let is_last_round = Instant::now() >= deadline;
+        let checks = pending.iter().map(|(name, probe)| async move {
+            Some((name.clone(), probe.answers(probe.request_timeout()).await.err()?))
+        });
+        let results = supervisor.cluster.supervising(join_all(checks)).await?;
+        let failures: Vec<_> = results.into_iter().flatten().collect();
+        if failures.is_empty() || is_last_round {
+            return failures.into_iter().try_for_each(|(name, error)| {
+                let detail = format!("{name} was not ready at the end of the session: {error:#}");
+                run.recorder.gap(Reason::NotRecovered.because(detail).on(name))
+            });
+        }
+        pending.retain(|name, _| failures.iter().any(|(failed, _)| failed == name));
+        sleep(GLANCE).await;
+        supervisor.poll().await?;
+    }
+    Ok(())
+}
