@@ -62,6 +62,12 @@ fn a_repeated_call_needs_a_name() {
 }
 
 #[test]
+#[should_panic(expected = "inside the closure of another")]
+fn a_nested_call_is_refused() {
+    store("1").up(|_| store("1").up(|_| {}));
+}
+
+#[test]
 fn a_server_needs_no_client() {
     let suite = "{ suite: own, cluster: { nodes: 1, target: { start: [sleep, '60'], ready: { command: ['true'] } } } }";
     let suite = Suite::from_yaml(suite).program(SCHISM).runs(env!("CARGO_TARGET_TMPDIR"));

@@ -6,18 +6,19 @@
 //!
 //! Only a new process can join the cluster's network. It skips the test's other calls of `up`, which it tells apart by
 //! their line and name, calls the body, and exits. It also leaves a file, because a test runner that finds no test of
-//! that name exits with 0 too.
+//! that name exits with 0 too. A call from within a body is refused, because it could only be skipped.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::path::Path;
 use std::{env, fs};
 
 use serde_json::Value;
 
-use crate::program::{Error, Program, or_panic, read_json};
+use crate::program::{Error, Program, or_panic};
 use crate::{Fault, Suite};
 
 /// In the inner process: the call whose body it runs, and the file that says that the body has returned.
@@ -48,7 +49,16 @@ pub(crate) fn up(suite: &Suite, name: &str, body: impl FnOnce(&Cluster)) -> Resu
         )));
     }
     let Some(done) = env::var_os(DONE_VARIABLE) else { return start(suite, &call) };
+    // A file, because the body's threads and child processes must see it too.
+    let begun = Path::new(&done).with_file_name("begun");
+    if begun.exists() {
+        return Err(Error(format!(
+            "the call {call} is inside the closure of another `Suite::up`, which can reach only its own cluster; \
+             give one suite a role for each system"
+        )));
+    }
     if env::var(CALL_VARIABLE).is_ok_and(|it| it == call) {
+        fs::write(&begun, "").map_err(|it| Error::of_file(&begun, &it))?;
         let cluster = Cluster { program: suite.program.clone() };
         let has_returned = catch_unwind(AssertUnwindSafe(|| body(&cluster))).is_ok();
         // Only the outer process may decide on `#[should_panic]`.
@@ -74,11 +84,7 @@ fn start(suite: &Suite, call: &str) -> Result<(), Error> {
     command.arg(format!("{DONE_VARIABLE}={}", done.display())).arg(binary);
     command.args([test, "--exact", "--include-ignored", "--nocapture"]);
     let exit = program.wait_for(&mut command, &scratch)?;
-    let record = read_json(&results.join("batch.json")).unwrap_or_default();
-    // Without a workload, the exit code is the body's even if a node has crashed.
-    let has_passed =
-        exit.status.success() && matches!(record["verdict"].as_str(), Some("valid" | "passed"));
-    match (has_passed, done.exists()) {
+    match (exit.status.success(), done.exists()) {
         (true, true) => {
             #[expect(clippy::print_stdout, reason = "test runners capture only this macro")]
             {
@@ -86,7 +92,7 @@ fn start(suite: &Suite, call: &str) -> Result<(), Error> {
             }
             Ok(())
         }
-        (true, false) => Err(outside_of_test()),
+        (true, false) => Err(program.failure(outside_of_test().0)),
         (false, _) => {
             scratch.is_kept = results.join("up").exists();
             Err(program

@@ -11,7 +11,7 @@ use std::{env, fmt, io};
 /// Makes `schism` leave the result to its caller.
 pub(crate) const CHILD_VARIABLE: &str = "SCHISM_CHILD";
 /// Options that only releases have which this crate can drive.
-const REQUIRED_OPTIONS: [&str; 2] = ["--set", "--snapshot"];
+const REQUIRED_OPTIONS: [&str; 3] = ["--set", "--snapshot", "--waive"];
 const REMEDY: &str = "Install the release that this crate is from, as with `cargo install --locked --git URL schism` \
                       or from its wheel. Put it on the PATH, or its path into the variable SCHISM.";
 

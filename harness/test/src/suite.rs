@@ -12,7 +12,7 @@ use crate::{Cluster, Report, cluster};
 #[must_use]
 pub struct Suite {
     source: Source,
-    variables: Vec<OsString>,
+    options: Vec<OsString>,
     pub(crate) program: Program,
 }
 
@@ -26,7 +26,7 @@ impl Suite {
     /// Returns the suite in a file, or the embedded one of that name. For [`Suite::up`], it may also be a target.
     pub fn new(name: impl AsRef<Path>) -> Suite {
         let source = Source::Name(name.as_ref().to_owned());
-        Suite { source, variables: Vec::new(), program: Program::default() }
+        Suite { source, options: Vec::new(), program: Program::default() }
     }
 
     /// Returns the suite with this text.
@@ -38,7 +38,13 @@ impl Suite {
     pub fn set(mut self, name: &str, value: impl AsRef<OsStr>) -> Suite {
         let mut option = OsString::from(format!("--set={name}="));
         option.push(value);
-        self.variables.push(option);
+        self.options.push(option);
+        self
+    }
+
+    /// Accepts the gaps of this name, which would make the result unknown. `gap` may be `NAME@NODE,NODE`.
+    pub fn waive(mut self, gap: &str, reason: &str) -> Suite {
+        self.options.push(format!("--waive={gap}={reason}").into());
         self
     }
 
@@ -98,7 +104,8 @@ impl Suite {
     /// For that, the test runs again in another process, so the code before this call runs twice, and nothing that
     /// `body` changes in memory is seen after it. Call this in the thread of a `#[test]`.
     ///
-    /// *Panics* if `body` does, if a node crashes, or if the suite has a workload and its run is not valid.
+    /// *Panics* if `body` does, if a node crashes, if the result is unknown, if the suite's workload finds a
+    /// violation, or inside the `body` of another call.
     #[track_caller]
     pub fn up(&self, body: impl FnOnce(&Cluster)) {
         self.up_named("", body);
@@ -124,6 +131,6 @@ impl Suite {
                 path
             }
         };
-        Ok([command.into(), name.into()].into_iter().chain(self.variables.clone()).collect())
+        Ok([command.into(), name.into()].into_iter().chain(self.options.clone()).collect())
     }
 }
