@@ -40,7 +40,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("harness/sandbox", &["decoding", "vfs"]),
     ("harness/test", &[]),
     ("harness/compose", &["decoding", "sandbox", "secrets"]),
-    ("harness/crash", &["checker", "decoding", "logs", "results", "sandbox", "yaml"]),
+    ("harness/crash", &["checker", "decoding", "logs", "results", "sandbox", "secrets", "yaml"]),
     ("harness/vm", &["checker", "decoding", "logs", "results", "sandbox", "secrets"]),
     (
         "harness",

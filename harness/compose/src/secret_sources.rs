@@ -9,7 +9,7 @@ use serde_yaml::Value;
 
 use crate::{Options, Project};
 
-/// Registers `.env` and each `env_file`. *Requires* that Compose has accepted the files.
+/// Registers `.env`, each `env_file`, and the Compose files themselves. *Requires* that Compose has accepted the files.
 pub(crate) fn register_env_files(options: &Options) {
     for file in std::env::var("COMPOSE_ENV_FILES").unwrap_or_default().split(',') {
         secrets::add_env_file(file.as_ref());
@@ -26,6 +26,7 @@ fn visit(file: &Path, directory: &Path, visited: &mut BTreeSet<PathBuf>) {
         return;
     }
     secrets::add_env_file(&directory.join(".env"));
+    secrets::add_yaml_file(file);
     let text = decoding::read_text(file).unwrap_or_default();
     for document in serde_yaml::Deserializer::from_str(&text) {
         let Ok(document) = serde::Deserialize::deserialize(document) else { return };

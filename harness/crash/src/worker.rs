@@ -82,6 +82,7 @@ impl<'a> Worker<'a> {
             .unwrap_or("/proc/self/exe".into());
         let process = Command::new(program)
             .arg(WORKER_COMMAND)
+            .envs(secrets::for_child())
             .stdin(OwnedFd::from(theirs))
             .stdout(Stdio::null())
             .spawn();

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use itertools::Itertools as _;
 use results::shell_word;
 
+use crate::trials::batch::without_results;
+
 /// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
 pub(super) fn command_line() -> String {
     command_line_with(&[])
@@ -15,13 +17,29 @@ pub(super) fn command_line() -> String {
 pub(super) fn command_line_with(options: &[String]) -> String {
     let mut words = std::env::args_os().skip(1).collect_vec();
     let end = words.iter().take_while(|it| *it != "--").count();
-    words.splice(end..end, options.iter().map(OsString::from));
-    let is_results = |word: &OsString| word.as_encoded_bytes().starts_with(b"--results");
-    if let Some(at) = words.iter().take_while(|it| *it != "--").position(is_results) {
-        let length = if words[at] == "--results" { 2 } else { 1 };
-        words.drain(at..words.len().min(at + length));
+    for at in 0..end {
+        let word = words[at].to_string_lossy().into_owned();
+        let rest =
+            word.strip_prefix("--set=").or((at > 0 && words[at - 1] == "--set").then_some(&word));
+        if let Some((rest, (name, value))) = rest.and_then(|it| Some((it, it.split_once('=')?))) {
+            words[at] = word.replacen(rest, &assignment(name, value), 1).into();
+        }
     }
+    words.splice(end..end, options.iter().map(OsString::from));
+    let words = without_results(words);
     format!("{} {}", command_name(), quote(words.into_iter())).trim_end().to_owned()
+}
+
+/// Registers the secrets of `./.env` and of this process's arguments.
+pub(super) fn register_secrets() {
+    secrets::add_env_file(".env".as_ref());
+    let words = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
+    secrets::add_arguments(&words.collect_vec());
+}
+
+/// Returns `NAME=VALUE` with references in place of secrets, which a printed command would show as asterisks.
+pub(super) fn assignment(name: &str, value: &str) -> String {
+    format!("{name}={}", secrets::with_references(name, value))
 }
 
 /// Returns the arguments of this process, quoted for a shell.

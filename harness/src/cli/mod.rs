@@ -250,7 +250,7 @@ fn run_command_line() -> u8 {
                 | Command::Adapter(_)
         )
     ) {
-        secrets::add_env_file(".env".as_ref());
+        invocation::register_secrets();
     }
     let done = match arguments.command {
         None => run::run(&run::RunArguments::default()),

@@ -22,7 +22,9 @@ impl Variables {
     pub(super) fn words(&self) -> String {
         self.set
             .iter()
-            .map(|(name, it)| format!(" --set {}", shell_word(format!("{name}={it}"))))
+            .map(|(name, it)| {
+                format!(" --set {}", shell_word(super::invocation::assignment(name, it)))
+            })
             .join("")
     }
 }

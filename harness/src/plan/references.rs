@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_yaml::Value;
 
 use super::suite::Suite;
+use super::suite::variables::Values;
 
 /// Returns `document` as YAML, with references in place of secrets.
 pub(crate) fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
@@ -30,6 +31,28 @@ pub(crate) fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
         serde_yaml::to_string(&document)
     });
     resolved.map_or(text.into(), Cow::Owned)
+}
+
+/// Registers the secrets that stand in a suite. `file` has its text, unless that was changed or is embedded.
+pub(crate) fn register(file: Option<&str>, text: &str) {
+    match yaml::parse::<Value>(text) {
+        Ok(document) => {
+            file.into_iter().for_each(|it| secrets::add_yaml_file(it.as_ref()));
+            secrets::add_document(&document);
+        }
+        // The error quotes the text.
+        Err(_) => secrets::add_document(&text.into()),
+    }
+}
+
+/// Returns `values` with secrets in place of references.
+pub(crate) fn resolve_values(values: &Values) -> Values {
+    let resolve = |(name, text): (&String, &String)| {
+        let mut value = Value::from(&**text);
+        secrets::resolve_references(&mut value);
+        (name.clone(), value.as_str().unwrap_or(text).to_owned())
+    };
+    values.iter().map(resolve).collect()
 }
 
 /// Returns an error that names each secret that `suite` still refers to.

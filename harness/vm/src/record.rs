@@ -88,7 +88,9 @@ impl Tools {
             self.qemu.version,
             self.kernel.image.display()
         ));
-        let (environment, unset_variables) = select_environment(&run.options);
+        let (mut environment, mut unset_variables) = select_environment(&run.options);
+        environment.extend(secrets::for_child());
+        unset_variables.retain(|it| !environment.contains_key(it));
         if !unset_variables.is_empty() {
             console.print(&format!(
                 "unset   {} (possible secrets; see `record.environment`)",

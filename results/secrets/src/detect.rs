@@ -115,7 +115,7 @@ pub(crate) fn is_generated(name: &str, value: &str) -> bool {
 }
 
 /// Whether a word of `text` alternates between letters and digits, or between cases, more than names do.
-fn looks_random(text: &str) -> bool {
+pub(crate) fn looks_random(text: &str) -> bool {
     let changes = |word: &str, class: fn(&u8) -> bool| {
         word.as_bytes().windows(2).filter(|it| class(&it[0]) != class(&it[1])).count()
     };

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! ${secret.DB_PASSWORD}            a variable of the environment
-//! ${secret.DB_PASSWORD@db.env}     a variable of an env file, or else of the environment
+//! ${secret.DB_PASSWORD@db.env}     a variable of an env file or a secret of a suite, or else of the environment
 //! ```
 //!
 //! Neither a shell nor Compose accepts this syntax, so no earlier plan has it by chance.
@@ -25,7 +25,7 @@ const OPENING: &str = "${secret.";
 pub struct Reference {
     /// The name of its variable.
     pub name: String,
-    /// Its env file.
+    /// Its env file, suite or Compose file.
     pub file: Option<PathBuf>,
 }
 
@@ -43,7 +43,9 @@ impl Reference {
     /// An empty value counts as missing, because that is what a CI job gets for a secret that it may not read.
     pub fn resolve(&self, directory: &Path) -> Option<String> {
         Registry::update(|registry| {
-            let file = self.file.as_ref().and_then(|it| registry.add_env_file(&directory.join(it)));
+            let file = self.file.as_ref().map(|it| directory.join(it));
+            let file = file
+                .and_then(|it| registry.add_yaml_file(&it).or_else(|| registry.add_env_file(&it)));
             let default_file = std::path::absolute(directory.join(".env")).ok();
             let sources = [file, None, default_file, registry.callers_file.clone()];
             let index = sources.iter().find_map(|file| {
@@ -103,6 +105,13 @@ pub fn insert_references(document: &mut Value) {
             Some((best.reference(), at + best.value.len()))
         })
     });
+}
+
+/// Returns `text` with references in place of secrets. `label` is its key or its variable.
+pub fn with_references(label: &str, text: &str) -> String {
+    let mut document = Value::Mapping([(label.into(), text.into())].into_iter().collect());
+    insert_references(&mut document);
+    document[label].as_str().unwrap_or(text).to_owned()
 }
 
 impl Registry {

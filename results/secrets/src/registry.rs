@@ -5,16 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 
 use crate::detect::{document_parts, is_generated, is_trivial, secret_parts};
-use crate::env_file;
 use crate::needle::Needle;
+use crate::{env_file, given};
 
 static REGISTRY: LazyLock<RwLock<Arc<Registry>>> = LazyLock::new(|| {
     let callers_file = std::path::absolute(".env").ok();
     let mut registry = Registry { callers_file, ..Registry::default() };
     registry.public_names.extend(std::env::current_dir().map(|it| it.display().to_string()));
-    for (name, value) in std::env::vars_os() {
+    for (name, value) in std::env::vars_os().filter(|(name, _)| name != given::VARIABLE) {
         registry.add_variable(&name.to_string_lossy(), &value.to_string_lossy(), None);
     }
+    registry.inherit(&std::env::var(given::VARIABLE).unwrap_or_default());
     RwLock::new(Arc::new(registry))
 });
 
@@ -34,9 +35,11 @@ pub(crate) struct Registry {
 pub(crate) struct Variable {
     pub(crate) name: String,
     pub(crate) value: String,
-    /// The absolute path of its env file. `None`: it is in the environment.
+    /// The absolute path of its env file or suite. `None`: it is in the environment, or was given.
     pub(crate) file: Option<PathBuf>,
     pub(crate) is_secret: bool,
+    /// Whether it stands in a suite or a command line, so that no other process has it.
+    pub(crate) is_given: bool,
 }
 
 /// An occurrence of a secret.
@@ -57,7 +60,13 @@ impl Registry {
     pub(crate) fn add_variable(&mut self, name: &str, value: &str, file: Option<PathBuf>) {
         let is_secret =
             !secret_parts(name, value).is_empty() || file.is_some() && is_generated(name, value);
-        self.variables.push(Variable { name: name.into(), value: value.into(), file, is_secret });
+        self.variables.push(Variable {
+            name: name.into(),
+            value: value.into(),
+            file,
+            is_secret,
+            is_given: false,
+        });
         if is_secret {
             self.mark_secret(self.variables.len() - 1);
         }
@@ -65,8 +74,8 @@ impl Registry {
 
     pub(crate) fn mark_secret(&mut self, index: usize) {
         self.variables[index].is_secret = true;
-        let Variable { name, value, .. } = self.variables[index].clone();
-        let parts = secret_parts(&name, &value);
+        let Variable { name, value, is_given, .. } = self.variables[index].clone();
+        let parts = if is_given { Vec::new() } else { secret_parts(&name, &value) };
         self.add_needles(&name, &if parts.is_empty() { document_parts(&value) } else { parts });
     }
 
@@ -114,7 +123,7 @@ impl Registry {
     }
 
     fn lookup(&self, name: &str) -> Option<String> {
-        self.variables.iter().find(|it| it.name == name).map(|it| it.value.clone())
+        self.variables.iter().find(|it| it.name == name && !it.is_given).map(|it| it.value.clone())
     }
 
     pub(crate) fn is_trivial(&self, value: &str) -> bool {

@@ -81,7 +81,7 @@ pub(crate) fn record_wrong_usage(message: &str) {
         word => word.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
     };
     if let Some(directory) = directory.filter(|it| !it.is_empty()) {
-        secrets::add_env_file(".env".as_ref());
+        crate::cli::invocation::register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
         let _ = options.report("schism", |_| Err(Failure::usage(anyhow::anyhow!("{reason}"))));

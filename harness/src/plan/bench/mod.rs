@@ -74,6 +74,7 @@ impl Benchmark {
 
     /// Parses and validates `text`, whose load `asked` overrides. `name` is the file name shown in errors.
     pub(crate) fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
+        super::references::register(Some(name), text);
         let text = &*super::references::resolve(text, yaml::BYTES_MAX);
         let document = if has_key(text, "workloads") && !has_key(text, "bench") {
             Document::of_suite(Suite::parse(name, text)?, text, asked.faults)

@@ -33,8 +33,12 @@ impl Suite {
         values: &Values,
         validate: fn(&Suite) -> Result<(), ValidationError>,
     ) -> Result<Suite, SuiteError> {
-        let text = references::resolve(text, yaml::BYTES_MAX);
-        let text = &*variables::expand(name, &text, values)?;
+        references::register(Some(name), text);
+        let resolved = references::resolve(text, yaml::BYTES_MAX);
+        let text = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
+        if text != resolved {
+            references::register(None, text);
+        }
         let mut suite: Suite =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         suite.variables.clear();

@@ -122,6 +122,7 @@ impl Job {
             .arg(Path::new(".").join(&self.directory));
         command
             .env(CHILD_VARIABLE, "1")
+            .envs(secrets::for_child())
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output);
