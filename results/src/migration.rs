@@ -1,6 +1,8 @@
-//! Reads the summaries, sweeps, explorations and snapshots of earlier releases as today's types.
+//! Reads the summaries, benchmarks, sweeps, explorations and snapshots of earlier releases as today's types.
 //!
 //! Most of these types are embedded in several files, so they are migrated whenever they are deserialized.
+
+mod bench;
 
 use checker::migrate_on_read;
 use checker::migration::{ANOMALIES, FAULTS, Fields, Renames, objects, rename_keys, rename_value};

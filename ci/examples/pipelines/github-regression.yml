@@ -8,10 +8,10 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
-      - uses: actions/checkout@v6
         with:
-          ref: ${{ github.event.pull_request.base.sha }}
-          path: base
+          fetch-depth: 2
+      # The checkout is a merge commit, whose first parent is the base without the pull request.
+      - run: git worktree add --detach base HEAD^1
       - run: make server && make -C base server
       - uses: OWNER/schism/ci/action@main
         with:

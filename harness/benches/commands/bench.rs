@@ -40,7 +40,14 @@ impl BenchRun {
     ) -> Result<BenchRun> {
         let (directory, mut command) = (temporary_directory(parent)?, command(program));
         command.arg("bench").arg(suite).arg("--runs").arg(directory.path());
-        command.args(["--distribution", "uniform", "--timeout", "30s"]);
+        command.args([
+            "--distribution",
+            "uniform",
+            "--timeout",
+            "30s",
+            "--thresholds",
+            "errors=100%",
+        ]);
         Ok(BenchRun {
             process: Process::spawn(command.args(options.split_whitespace()))?,
             directory,

@@ -3,26 +3,29 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use checker::Verdict;
+use checker::{Reason, Ruling, Undecided, Verdict, Waiver, WaiverSyntax};
 use clap::Args;
 use itertools::Itertools as _;
-use results::align_columns;
 use results::batch::{Run, Scope};
+use results::{Style, align_columns, gaps};
 
 use super::execution::{Execution, conclude};
 use super::input::{load_suite, suite_text};
-use super::result::{Reporter, ResultOptions};
+use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
 use super::{Failure, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::bench::{Benchmark, Options};
-use crate::trials::compare::{Change, Comparison, FigureChange, PropertyChange, Quantity, Turns};
+use crate::trials::compare::{
+    Change, Comparison, Conditions, FigureChange, PropertyChange, Quantity, Turns, conditions,
+};
 use crate::trials::executor::Stop;
 use crate::trials::subject::{Document, Subject};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is
 reported only if it is statistically significant; all statements about speed together hold with 95 %
-confidence, and need at least three runs on each side.
+confidence, and need at least three runs on each side. The sides need the same load, and the first
+one must have passed.
 
 Examples:
   schism compare runs/monday/smoke runs/tuesday/smoke
@@ -31,8 +34,8 @@ Examples:
   schism compare monday/sweep/latest runs/sweep/latest
 
 Exit codes: 0 no difference found, or only better; 1 the second side violates properties more often
-or is slower; 2 it looks worse, which may be chance, half of its runs are
-unknown, a side has under three runs, or the time limit was reached; 254 wrong usage, 255 the harness failed.";
+or is slower; 2 a gap is not waived, such as another load, an unknown run, or a difference that may
+be chance; 254 wrong usage or suites with different loads, 255 the harness failed.";
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
@@ -56,6 +59,8 @@ pub(crate) struct CompareArguments {
     network_mode: NetworkMode,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
 }
 
 /// Compares two sides, and prints what differs.
@@ -67,7 +72,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     super::profile::warn_about_measurements();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
-        let subject = load(suite)?;
+        let (subject, _) = load(suite)?;
         let runs = reporter.home(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         return run_both(
@@ -79,10 +84,16 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     }
     let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
-        [None, None] => {
-            report([before, after], Scope::default(), arguments, reporter).map(exit_code)
-        }
-        [Some(one), Some(other)] if one.command() == other.command() => {
+        [None, None] => report(
+            [before, after],
+            (Scope::default(), None),
+            &arguments.waive.waivers,
+            arguments,
+            reporter,
+        )
+        .map(exit_code),
+        [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
+            refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
             run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
@@ -94,38 +105,53 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     }
 }
 
-/// Prints what differs between two directories. The verdict is `Invalid` if the second is worse.
+/// Returns the waivers of the command line, and those of the second side's file.
+fn waivers(after: &Subject, arguments: &CompareArguments) -> Vec<Waiver> {
+    [&after.suite().waive[..], &arguments.waive.waivers].concat()
+}
+
+/// Prints what differs between two directories. Runs that were made now have a `scope`, and `stop` says why some
+/// are missing.
 fn report(
     [before, after]: [&Path; 2],
-    mut scope: Scope,
+    (mut scope, stop): (Scope, Option<Undecided>),
+    waivers: &[Waiver],
     arguments: &CompareArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
-    let comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
-    let verdict = match comparison.worst() {
-        Change::None | Change::Better => Verdict::Valid,
-        Change::Worse => Verdict::Invalid,
-        Change::Unclear => Verdict::Unknown,
-    };
-    let details = text(&comparison);
-    let printed = format!("{details}{}", scope.text(style()));
+    let mut comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
+    comparison.gaps.extend(stop);
+    let mut ruling = comparison.ruling(waivers);
+    ruling.not_checked.append(&mut scope.not_checked);
+    // The ruling has them.
+    scope.waived.clear();
+    let covered = scope.text(style());
+    let case =
+        reporter.case(&arguments.after, &format!("against {}", arguments.before), ruling.verdict());
+    let mut case = Run { message: headline(&comparison, &ruling), ..case };
+    case.apply_ruling(&ruling, WaiverSyntax::Option);
+    case.scope.checked = scope.checked;
+    case.scope.known = scope.known;
     let compared = comparison.figures.iter().filter(|it| it.ratio.is_some());
-    scope.checked.push("how often properties were violated".to_owned());
-    scope.checked.extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
-    scope.not_checked.extend(omissions(&comparison));
-    let case = reporter.case(&arguments.after, &format!("against {}", arguments.before), verdict);
-    reporter.add(Run { message: headline(&comparison), details, scope, ..case });
-    say(printed.trim_end()).map(|()| verdict)
+    case.scope.checked.push("how often properties were violated".to_owned());
+    case.scope
+        .checked
+        .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
+    reporter.add(Run { details: text(&comparison, &ruling, Style::PLAIN), ..case });
+    say((text(&comparison, &ruling, style()) + &covered).trim_end()).map(|()| ruling.verdict())
 }
 
-/// Loads a suite or a benchmark.
-fn load(name: &str) -> Result<Subject, Failure> {
+/// Loads a suite or a benchmark, with its load.
+fn load(name: &str) -> Result<(Subject, Conditions), Failure> {
     let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
-        return Ok(Subject::new(name, Document::Suite(load_suite(name)?)));
+        let suite = load_suite(name)?;
+        let conditions = Conditions::of_suite(&suite);
+        return Ok((Subject::new(name, Document::Suite(suite)), conditions));
     };
     let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
+    let conditions = Conditions::planned(&benchmark.description(), None);
     let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
-    Ok(Subject::new(name, Document::Benchmark(benchmark.suite, file)))
+    Ok((Subject::new(name, Document::Benchmark(benchmark.suite, file)), conditions))
 }
 
 /// Runs both sides alternately below `runs`, and compares them.
@@ -158,19 +184,29 @@ fn run_both(
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
     }
+    let stop = result.is_err().then(|| {
+        Reason::Interrupted
+            .because(format!("the time limit ended the comparison after {done} of {rounds} rounds"))
+    });
     conclude(
         if has_failed || done == 0 {
             Verdict::Unknown
         } else {
-            report([&before, &after], turns.executor.scope(), arguments, reporter)?
+            report(
+                [&before, &after],
+                (turns.executor.scope(), stop),
+                &waivers(&turns.after, arguments),
+                arguments,
+                reporter,
+            )?
         },
         result,
     )
 }
 
-/// Formats a comparison: its result in a sentence, then each promise that was broken, and each figure.
-fn text(comparison: &Comparison) -> String {
-    let mut text = format!("{}\n", headline(comparison));
+/// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
+fn text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
+    let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.promises.is_empty() {
         let head = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
@@ -191,55 +227,30 @@ fn text(comparison: &Comparison) -> String {
             [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
-    text
+    text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
 }
 
-/// Formats the result in a sentence, followed by a line for each thing that was not compared.
-pub(super) fn headline(comparison: &Comparison) -> String {
-    let result = match comparison.worst() {
-        Change::None => "No difference found",
-        Change::Better => "Better",
-        Change::Worse => "Worse",
-        Change::Unclear if comparison.lacks_verdicts() => {
-            "Unknown: half or more of the second side's runs are unknown"
+/// Formats the result in a sentence.
+fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
+    let result = match ruling.verdict() {
+        Verdict::Invalid => "Worse".to_owned(),
+        Verdict::Unknown => {
+            let reasons = ruling.undecided.iter().map(|it| it.reason.name().replace('-', " "));
+            format!("Unknown: {}", reasons.unique().join(", "))
         }
-        Change::Unclear if comparison.promises.iter().any(|it| it.change == Change::Unclear) => {
-            "Unknown: a property was violated more often, which may be chance; compare more runs"
-        }
-        Change::Unclear if comparison.lacks_runs() => "Unknown: too few runs",
-        Change::Unclear => {
-            "Unknown: a figure looks much worse, but the runs vary too much; compare more runs"
-        }
+        Verdict::Valid if comparison.worst() == Change::Better => "Better".to_owned(),
+        Verdict::Valid => "No difference found".to_owned(),
     };
     let [before, after] = comparison.runs;
-    let sentence = format!("{result} (runs: {before} before, {after} after).");
-    omissions(comparison).fold(sentence, |text, line| text + "\n" + &line)
+    format!("{result} (runs: {before} before, {after} after).")
 }
 
-/// Returns a sentence for each thing that was not compared.
-fn omissions(comparison: &Comparison) -> impl Iterator<Item = String> {
-    let speed = "Speed was not compared: that needs at least three runs on each side, because runs of the same suite \
-                 differ, too.";
-    let latencies = "Latencies were left out: only some runs measured them from the scheduled start of operations.";
-    let cells = comparison.unmatched_cells;
-    let sentences = [
-        comparison.lacks_runs().then(|| speed.to_owned()),
-        missing_figures(comparison),
-        (cells > 0).then(|| format!("Cells that only one sweep has were left out: {cells}.")),
-        comparison.lacks_latencies.then(|| latencies.to_owned()),
-    ];
-    sentences.into_iter().flatten()
-}
-
-fn missing_figures(comparison: &Comparison) -> Option<String> {
-    const SHOWN: usize = 6;
-    let mut names =
-        comparison.missing_figures.iter().map(|it| format!("{} {}", it.of, it.quantity));
-    let shown = names.by_ref().take(SHOWN).join(", ");
-    let more = if names.len() > 0 { format!(" and {} more", names.len()) } else { String::new() };
-    (!shown.is_empty()).then(|| {
-        format!("Figures that some run lacks were left out: {shown}{more}. A p99 needs 1,000 operations in each run.")
-    })
+/// Formats the result in a sentence, followed by a line for each gap.
+pub(super) fn summary(comparison: &Comparison) -> String {
+    let ruling = comparison.ruling(&[]);
+    let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
+    let omissions = ruling.not_checked.iter().map(|it| format!("Not checked: {it}."));
+    [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
 fn promise_row(
@@ -274,8 +285,8 @@ fn figure_row(of: &FigureChange) -> [String; 5] {
     let change = match of.change {
         Change::Worse => "worse",
         Change::Better => "better",
-        Change::Unclear if of.ratio.is_some() => "not significant",
-        Change::None | Change::Unclear => "",
+        Change::Unclear => "not significant",
+        Change::None => "",
     };
     [name, before, after, ratio, change.to_owned()]
 }

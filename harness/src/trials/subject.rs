@@ -44,6 +44,14 @@ impl Subject {
         Subject { options, ..self }
     }
 
+    /// Returns its suite, or the cluster and the faults of a benchmark.
+    pub(crate) fn suite(&self) -> &Suite {
+        let (Document::Suite(suite)
+        | Document::Plan(Plan { suite, .. })
+        | Document::Benchmark(suite, _)) = &self.document;
+        suite
+    }
+
     /// Returns the command of `schism` that runs it.
     pub(crate) fn command(&self) -> &'static str {
         match self.document {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use harness::plan::Plan;
 use itertools::Itertools as _;
-use results::bench::Bench;
+use results::bench::{Bench, Gate};
 use results::sweep::Sweep;
 
 use crate::require;
@@ -84,9 +84,31 @@ fn each_format_of_sweeps_and_benchmarks_is_read() {
         assert_eq!([&sweep.faults[0].name, &sweep.cells[0].fault], ["partition"; 2]);
         assert!(sweep.cells[0].properties.iter().any(|it| it.name == "lost-writes"));
     }
-    for folder in ["bench-format-1", "4289224/bench", "bench-format-2"] {
+    for folder in ["bench-format-1", "4289224/bench", "bench-format-2", "bench-format-3"] {
         let bench: Bench = serde_json::from_str(&read(folder, Bench::FILE)).unwrap();
         assert!(!bench.run.network_mode.is_empty() && !bench.steps.is_empty());
+    }
+}
+
+#[test]
+fn benchmarks_and_gates_keep_their_recorded_verdicts() {
+    let read = |folder, name| fs::read_to_string(fixture(folder, name)).unwrap();
+    let recorded =
+        |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap()["verdict"].clone();
+    for folder in ["bench-format-1", "bench-format-2", "bench-format-3"] {
+        let text = read(folder, Bench::FILE);
+        let bench: Bench = serde_json::from_str(&text).unwrap();
+        assert_eq!(recorded(&text), bench.ruling.verdict().to_string(), "{folder}");
+    }
+    for (folder, file, is_within) in [
+        ("gate-format-2", "failed.json", vec![Some(false), None]),
+        ("gate-format-2", "unknown.json", vec![Some(true), None]),
+        ("gate-format-3", Gate::FILE, vec![Some(false)]),
+    ] {
+        let text = read(folder, file);
+        let gate: Gate = serde_json::from_str(&text).unwrap();
+        assert_eq!(recorded(&text), gate.ruling.verdict().to_string(), "{folder}/{file}");
+        assert_eq!(gate.metrics.iter().map(|it| it.is_within).collect::<Vec<_>>(), is_within);
     }
 }
 

@@ -5,11 +5,11 @@
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use checker::Verdict;
+use checker::{Ruling, Verdict};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
-use super::Check;
+use super::{Check, check};
 use crate::chart::spectrum;
 use crate::directory::write_report;
 use crate::latency::percentile_distribution::parse_percentile_distribution;
@@ -24,24 +24,24 @@ use crate::text::table::Table;
 
 /// The content of `gate.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 #[non_exhaustive]
 pub struct Gate {
-    /// Version of the format: 2.
+    /// Version of the format: [`Gate::FORMAT`].
     pub format: u32,
     /// Suite, first seed and settings.
     pub run: RunInfo,
-    /// The worst verdict of the checks.
-    pub verdict: Verdict,
+    /// Whether a check failed, and what the checks do not show.
+    #[serde(flatten, serialize_with = "check::with_verdict")]
+    pub ruling: Ruling,
     /// The number of rounds.
     pub rounds: usize,
     /// The stored result or the build with which they were compared.
     pub baseline: Option<String>,
-    /// One for each metric with a baseline, and those that the rounds have failed.
+    /// Those of a new round, and one for each metric that was decided.
     pub checks: Vec<Check>,
     /// The named metrics of each step.
     pub metrics: Vec<GateMetric>,
-    /// What the verdict does not cover.
-    pub not_checked: Vec<String>,
 }
 
 /// One figure of all rounds.
@@ -60,8 +60,9 @@ pub struct GateMetric {
     pub tolerance_percent: f64,
     /// Candidate : baseline, as the low end of its confidence interval, its estimate and the high end.
     pub ratio: Option<[f64; 3]>,
-    /// `None` without a baseline.
-    pub verdict: Option<Verdict>,
+    /// Whether the change is within the tolerance. `None` if that is not known, or without a baseline.
+    #[serde(rename = "within")]
+    pub is_within: Option<bool>,
     /// If the interval includes the tolerance: about how many rounds would decide, unless these are over 1,000.
     pub rounds_needed: Option<usize>,
 }
@@ -78,19 +79,25 @@ impl Gate {
     /// Name of the file with this structure.
     pub const FILE: &str = "gate.json";
 
-    /// Creates a result with the worst verdict of `checks`, and without metrics.
-    pub fn new(run: RunInfo, rounds: usize, checks: Vec<Check>) -> Gate {
-        let verdict = checks.iter().map(|it| it.verdict).max().unwrap_or(Verdict::Valid);
+    /// The version of `gate.json` that this release writes.
+    pub const FORMAT: u32 = 3;
+
+    /// Creates a result without a baseline, checks and metrics.
+    pub fn new(run: RunInfo, rounds: usize, ruling: Ruling) -> Gate {
         Gate {
-            format: 2,
+            format: Gate::FORMAT,
             run,
-            verdict,
+            ruling,
             rounds,
             baseline: None,
-            checks,
+            checks: Vec::new(),
             metrics: Vec::new(),
-            not_checked: Vec::new(),
         }
+    }
+
+    /// Writes only `gate.json` to `home`.
+    pub fn save(&self, home: &Path) -> Result<(), RenderError> {
+        Ok(write_report(&home.join(Gate::FILE), &json(self))?)
     }
 
     /// Writes all reports to `home`. `sides` has the directories of the baseline's rounds and of the new ones, whose
@@ -101,7 +108,7 @@ impl Gate {
         steps: &[String],
         sides: [&[PathBuf]; 2],
     ) -> Result<(), RenderError> {
-        write_report(&home.join(Gate::FILE), &json(self))?;
+        self.save(home)?;
         write_report(&home.join("report.md"), self.markdown().as_bytes())?;
         let spectra = (1..).zip(steps).map(|(number, name)| {
             let [baseline, candidate] = sides.map(|rounds| pooled_latencies(rounds, number));
@@ -121,17 +128,18 @@ impl Gate {
     pub fn text(&self, style: Style) -> String {
         let lines =
             |texts: Vec<String>| texts.iter().map(|it| style.wrap("", it)).collect::<String>();
-        let word = style.verdict(self.verdict, &format!("{}.", self.word()));
+        let word = style.verdict(self.ruling.verdict(), &format!("{}.", self.word()));
         let head =
             format!("{word} {}", lines([vec![self.headline()], self.failed_checks()].concat()));
-        [head, self.table().text(), lines(self.notes())].join("\n")
+        [head, self.table().text(), lines(self.notes()) + &check::gap_text(&self.ruling, style)]
+            .join("\n")
     }
 
     fn markdown(&self) -> String {
         let lines = |texts: Vec<String>| texts.iter().map(|it| escape(it)).join("\n\n");
         let parts = [
             format!("# {}: {}", self.word(), escape(&self.run.suite)),
-            lines([vec![self.headline()], self.failed_checks()].concat()),
+            lines([vec![self.headline()], self.failed_checks(), self.gaps()].concat()),
             self.table().markdown() + "\n" + &lines(self.notes()),
             fenced(&self.run.repeat),
         ];
@@ -139,21 +147,18 @@ impl Gate {
     }
 
     fn word(&self) -> &'static str {
-        match self.verdict {
-            Verdict::Invalid => "Failed",
-            Verdict::Unknown => "Unknown",
-            Verdict::Valid if self.checks.is_empty() => "Measured",
-            Verdict::Valid => "Passed",
-        }
+        check::word(&self.ruling, &self.checks)
     }
 
     fn headline(&self) -> String {
         let rounds = self.rounds;
-        match (&self.baseline, self.verdict) {
-            (None, _) => {
+        let is_within = self.metrics.iter().all(|it| it.is_within == Some(true));
+        match (&self.baseline, self.ruling.verdict()) {
+            (None, Verdict::Valid) => {
                 format!("{rounds} rounds, which a later benchmark can take as its --baseline.")
             }
-            (Some(baseline), Verdict::Valid) => format!(
+            (None, _) => format!("{rounds} rounds, which cannot serve as a baseline."),
+            (Some(baseline), Verdict::Valid) if is_within => format!(
                 "In {rounds} rounds against {baseline}, every metric is within its tolerance."
             ),
             (Some(baseline), _) => format!("{rounds} rounds against {baseline}."),
@@ -161,17 +166,16 @@ impl Gate {
     }
 
     fn failed_checks(&self) -> Vec<String> {
-        let failed = self.checks.iter().filter(|it| it.verdict != Verdict::Valid);
-        failed
-            .sorted_by_key(|it| std::cmp::Reverse(it.verdict))
-            .map(|it| it.summary.clone())
-            .collect()
+        self.checks.iter().filter(|it| !it.is_met).map(|it| it.summary.clone()).collect()
+    }
+
+    fn gaps(&self) -> Vec<String> {
+        check::gap_lines(&self.ruling)
     }
 
     fn notes(&self) -> Vec<String> {
         let method = "Values are medians of the rounds. Changes compare geometric means, and all intervals together hold with 95 % confidence.";
-        let gaps = self.not_checked.iter().map(|gap| format!("Not checked: {gap}"));
-        self.baseline.iter().map(|_| method.to_owned()).chain(gaps).collect()
+        self.baseline.iter().map(|_| method.to_owned()).collect()
     }
 
     fn table(&self) -> Table {
@@ -184,10 +188,10 @@ impl Gate {
             return Table::new(&["metric"], &["median", "lowest", "highest"], rows.collect());
         }
         let rows = self.metrics.iter().map(|it| {
-            let result = match it.verdict {
-                Some(Verdict::Valid) => "within",
-                Some(Verdict::Invalid) => "beyond",
-                _ => "unknown",
+            let result = match it.is_within {
+                Some(true) => "within",
+                Some(false) => "beyond",
+                None => "unknown",
             };
             let medians = [&it.baseline, &it.candidate].map(|values| it.median_text(values));
             let rest = [it.change_text(), format!("{}%", it.tolerance_percent), result.to_owned()];

@@ -7,6 +7,7 @@
 //!
 //! The harness decides whether thresholds were met; this module sums up and renders.
 
+mod check;
 mod estimates;
 mod gate;
 mod html;
@@ -18,9 +19,10 @@ mod timeline;
 
 use std::collections::BTreeMap;
 
-use checker::Verdict;
+use checker::Ruling;
 use serde::{Deserialize, Serialize};
 
+pub use self::check::Check;
 pub use self::estimates::{Estimated, Estimates, Slot};
 pub use self::gate::{Gate, GateMetric};
 pub use self::periods::PeriodFigures;
@@ -30,7 +32,7 @@ pub use self::recovery::Disturbance;
 pub use self::timeline::{Outcome, Period, Sample, Timeline};
 use crate::directory::{RunDirectory, write_report};
 use crate::latency::percentile_distribution::percentile_distribution;
-use crate::latency::percentiles::{Latencies, Percentiles};
+use crate::latency::percentiles::{Latencies, Percentile, Percentiles};
 use crate::report::files::{RenderError, json};
 use crate::report::latency_log;
 pub use crate::run::estimates::reports_no_reply;
@@ -46,32 +48,22 @@ const BUSY: f64 = 0.9;
 
 /// The content of `bench.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Bench {
     /// Version of the format: [`Bench::FORMAT`].
     pub format: u32,
     /// Suite, seed and settings.
     pub run: RunInfo,
-    /// The worst verdict of the checks.
-    pub verdict: Verdict,
+    /// Whether a check failed, and what the checks do not show.
+    #[serde(flatten, serialize_with = "check::with_verdict")]
+    pub ruling: Ruling,
     /// Each threshold at each step to which it applies.
     pub checks: Vec<Check>,
     /// The steps in the order in which they were measured.
     pub steps: Vec<Step>,
-    /// What the verdict does not cover.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub not_checked: Vec<String>,
     /// The kind of machine that ran the generator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
-}
-
-/// Whether a threshold was met.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Check {
-    /// Unknown if there were too few samples.
-    pub verdict: Verdict,
-    /// The threshold and the measurement, in a sentence.
-    pub summary: String,
 }
 
 /// The figures of one step, without its warm-up.
@@ -83,6 +75,8 @@ pub struct Step {
     pub ok_per_second: f64,
     /// Operations that were due: answered, failed or shed.
     pub due: u64,
+    /// Their number, as a share of what the asked rate implies. Poisson arrivals make it vary.
+    pub scheduled_share: f64,
     /// Operations without an answer, and others that reports point out.
     #[serde(flatten)]
     pub troubles: Troubles,
@@ -92,6 +86,11 @@ pub struct Step {
     pub missed_threshold: bool,
     /// Share of the time in which the generator's thread used a processor.
     pub generator_busy: f64,
+    /// Share of the time in which the generator was behind its schedule.
+    pub generator_delayed: f64,
+    /// If there was such a time: the measured and estimated latencies without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelayed_us: Option<Percentiles>,
     /// Latencies of answered operations, from when they were due.
     pub latency_us: Percentiles,
     /// Their service times, from when they were sent.
@@ -129,7 +128,7 @@ pub struct Troubles {
 
 impl Bench {
     /// The version of `bench.json` that this release writes.
-    pub const FORMAT: u32 = 2;
+    pub const FORMAT: u32 = 3;
     /// Name of the file with this structure.
     pub const FILE: &str = "bench.json";
 
@@ -171,11 +170,14 @@ impl Step {
             asked_per_second,
             ok_per_second: (ok_per_second * 10.0).round() / 10.0,
             due,
+            scheduled_share: recording.scheduled_share(None),
             troubles,
             saturated: asked_per_second.is_some()
                 && timeline.map_or(lags || fails, Timeline::is_saturated_before),
             missed_threshold: recording.missed_threshold,
             generator_busy,
+            generator_delayed: recording.delayed_share(),
+            undelayed_us: recording.undelayed_percentiles(None),
             latency_us: recording.latencies().percentiles(),
             service_us: recording.service_times.percentiles(),
             operations: recording
@@ -193,7 +195,7 @@ impl Step {
                 .map(|it| (it.name.clone(), it.answered.iter().sum()))
                 .collect(),
             periods: timeline
-                .map(|it| Period::ALL.map(|period| PeriodFigures::of(it, period)).into())
+                .map(|it| Period::ALL.map(|period| PeriodFigures::of(recording, it, period)).into())
                 .unwrap_or_default(),
             disturbances: timeline.map(Timeline::figures).unwrap_or_default(),
         }
@@ -201,7 +203,31 @@ impl Step {
 
     /// Returns the asked rate as a name: `2000/s`, `closed loop`.
     pub fn name(&self) -> String {
-        self.asked_per_second.map_or("closed loop".to_owned(), |rate| format!("{rate}/s"))
+        Step::name_of(self.asked_per_second)
+    }
+
+    /// Returns the name of a step at this rate.
+    pub fn name_of(asked_per_second: Option<u32>) -> String {
+        asked_per_second.map_or("closed loop".to_owned(), |rate| format!("{rate}/s"))
+    }
+
+    /// Returns the successful operations a second, as if exactly the asked rate had been scheduled.
+    pub fn throughput(&self) -> f64 {
+        self.ok_per_second / self.scheduled_share
+    }
+
+    /// Returns the most that a `throughput` of this step could have been without the generator's delays.
+    pub fn undelayed_throughput(&self, throughput: f64) -> f64 {
+        let highest = throughput / (1.0 - self.generator_delayed).max(f64::EPSILON);
+        self.asked_per_second.map_or(highest, |asked| highest.min(throughput.max(asked.into())))
+    }
+
+    /// Returns the share of a percentile that remains without the generator's delays.
+    pub fn undelayed_share(&self, percentile: Percentile) -> f64 {
+        let undelayed = self.undelayed_us.and_then(|it| it.at(percentile));
+        undelayed
+            .zip(self.plotted_us().at(percentile))
+            .map_or(1.0, |(part, whole)| part as f64 / whole as f64)
     }
 
     /// Whether the server kept up with the step, within the thresholds.

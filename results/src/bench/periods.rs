@@ -4,7 +4,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
 use super::timeline::{Bin, DISTURBANCES_MAX, Period, Timeline};
-use super::{Disturbance, Step};
+use super::{Disturbance, Recording, Step};
 use crate::chart::{Axis, Band, Curve, banded_curves, spectrum};
 use crate::latency::percentiles::{Latencies, Percentile, Percentiles};
 use crate::text::quantity::{count, duration, latency, rate};
@@ -26,6 +26,9 @@ pub struct PeriodFigures {
     pub estimated: u64,
     /// Measured and estimated latencies.
     pub latency_us: Percentiles,
+    /// If the generator was behind its schedule in the step: these latencies without that time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelayed_us: Option<Percentiles>,
 }
 
 /// The charts of a [`Timeline`], as HTML.
@@ -38,7 +41,7 @@ pub(super) struct Charts {
 }
 
 impl PeriodFigures {
-    pub(super) fn of(timeline: &Timeline, period: Period) -> PeriodFigures {
+    pub(super) fn of(recording: &Recording, timeline: &Timeline, period: Period) -> PeriodFigures {
         let sample = timeline.sample(period);
         PeriodFigures {
             period,
@@ -47,6 +50,7 @@ impl PeriodFigures {
             unsuccessful: sample.unsuccessful,
             estimated: sample.estimated.count(),
             latency_us: sample.plotted().percentiles(),
+            undelayed_us: recording.undelayed_percentiles(Some(period)),
         }
     }
 

@@ -3,16 +3,21 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Estimates, Period, Sample, Slot, Timeline, Troubles};
-use crate::latency::percentiles::Latencies;
+use super::{Estimates, KEEPS_UP, Period, Sample, Slot, Timeline, Troubles};
+use crate::latency::percentiles::{Latencies, Percentiles};
 use crate::latency::unmeasured::Unmeasured;
 use crate::run::estimates;
+
+/// Any machine causes a delay of this length now and then, so it says nothing of a short step.
+const HICCUP: Duration = Duration::from_millis(200);
 
 /// The measurements of one step, without its warm-up.
 #[derive(Clone, Debug, Default)]
 pub struct Recording {
     /// Operations a second that were asked for. `None`: a closed loop.
     pub asked_per_second: Option<u32>,
+    /// The operations that a spike asks for beyond that rate.
+    pub spike_operations: f64,
     /// How long was measured.
     pub duration: Duration,
     /// Operations that were answered within that time, whenever they were due.
@@ -27,6 +32,10 @@ pub struct Recording {
     pub troubles: Troubles,
     /// Share of the time in which the generator's thread used a processor.
     pub generator_busy: f64,
+    /// For how much of `duration` the generator was behind its schedule.
+    pub generator_delay: Duration,
+    /// Latencies of answered operations without those times, by [`Period`]. Without periods, all are in the first.
+    pub undelayed: [Latencies; 3],
     /// Whether a limit on latencies or errors was missed.
     pub missed_threshold: bool,
     /// Latencies of operations that timed out or were shed.
@@ -86,6 +95,51 @@ impl Recording {
                 estimated: self.estimates.all().sum(),
             },
         }
+    }
+
+    /// Returns the operations that were due, as a share of those that the asked rate implies.
+    pub fn scheduled_share(&self, period: Option<Period>) -> f64 {
+        let sample = self.sample(period);
+        let has_spike = period.is_none_or(|it| it == Period::During);
+        let of_spike = if has_spike { self.spike_operations } else { 0.0 };
+        let asked = self
+            .asked_per_second
+            .map(|it| f64::from(it) * sample.duration.as_secs_f64() + of_spike);
+        asked.filter(|it| *it > 0.0 && sample.due() > 0).map_or(1.0, |it| sample.due() as f64 / it)
+    }
+
+    /// Returns by how much the wait of operations grew before any fault, if that shows a server that falls behind.
+    pub fn lag(&self) -> Option<Duration> {
+        let sample = self.sample(self.timeline.as_ref().map(|_| Period::Before));
+        let needed = sample.duration + sample.queue_growth;
+        (needed.mul_f64(KEEPS_UP) > sample.duration && sample.queue_growth > HICCUP)
+            .then_some(sample.queue_growth)
+    }
+
+    /// Returns the share of the step in which the generator was behind its schedule.
+    pub fn delayed_share(&self) -> f64 {
+        self.generator_delay.div_duration_f64(self.duration).min(1.0)
+    }
+
+    /// Whether the generator has applied the asked load. A closed loop has no schedule to keep.
+    pub fn has_kept_time(&self) -> bool {
+        self.asked_per_second.is_none() || self.generator_delay <= HICCUP.max(self.duration / 3)
+    }
+
+    /// Returns [`Recording::sample`] without the generator's delays. Its latencies are lower bounds.
+    pub fn undelayed_sample(&self, period: Option<Period>) -> Sample {
+        let sample = self.sample(period);
+        if self.generator_delay.is_zero() {
+            return sample;
+        }
+        let answered = period
+            .map_or_else(|| self.undelayed.iter().sum(), |it| self.undelayed[it as usize].clone());
+        Sample { answered, ..sample }
+    }
+
+    pub(super) fn undelayed_percentiles(&self, period: Option<Period>) -> Option<Percentiles> {
+        (!self.generator_delay.is_zero())
+            .then(|| self.undelayed_sample(period).plotted().percentiles())
     }
 
     /// Returns the latencies that files and plots show: measured and estimated ones.

@@ -104,20 +104,37 @@ fn abnormal_bins(bins: &[Bin], share: f64, bad: &dyn Fn(&Bin) -> u64) -> usize {
     largest.0
 }
 
+fn has_notable_failures(bins: &[Bin]) -> bool {
+    load::is_notable(bins.iter().map(|it| it.unsuccessful).sum(), bins.iter().map(Bin::due).sum())
+}
+
 impl Timeline {
     /// Whether the server did not keep up even before the first disturbance.
     pub(super) fn is_saturated_before(&self) -> bool {
         self.is_saturated(&self.segment(0))
     }
 
+    /// Whether over 1 % of the operations failed or were shed before the first disturbance.
+    pub fn fails_before(&self) -> bool {
+        self.fails_within(&self.segment(0))
+    }
+
+    /// Whether they did in the step's last second. The first second after a disturbance does not count.
+    pub fn fails_at_end(&self) -> bool {
+        let last = self.segment(2 * self.disturbances());
+        let start = (last.start + NORMAL_MIN).max(last.end.saturating_sub(NORMAL_MIN));
+        has_notable_failures(&self.bins[self.bins_within(&(start..last.end))])
+    }
+
+    fn fails_within(&self, span: &Range<Duration>) -> bool {
+        let bins = &self.bins[self.bins_within(span)];
+        // The last operations may have been in flight when a fault began.
+        has_notable_failures(&bins[..bins.len() - bins.len().div_ceil(10)])
+    }
+
     /// Whether operations that were due within `span` failed, or even the fastest of them waited ever longer.
     fn is_saturated(&self, span: &Range<Duration>) -> bool {
-        let bins = &self.bins[self.bins_within(span)];
-        let tenth = bins.len().div_ceil(10);
-        // The last operations may have been in flight when a fault began.
-        let settled = &bins[..bins.len() - tenth];
-        let unsuccessful: u64 = settled.iter().map(|it| it.unsuccessful).sum();
-        load::is_notable(unsuccessful, settled.iter().map(Bin::due).sum())
+        self.fails_within(span)
             || self.queue_growth(span) > span.end.saturating_sub(span.start).mul_f64(1.0 - KEEPS_UP)
     }
 

@@ -3,7 +3,7 @@
 use checker::Verdict;
 use itertools::Itertools as _;
 
-use super::{Bench, Step};
+use super::{Bench, Step, check};
 use crate::latency::percentiles::{Percentile, Percentiles};
 use crate::report::markdown::fenced;
 use crate::text::markdown::escape;
@@ -16,36 +16,32 @@ const PERCENTILES: [&str; 5] = ["p50", "p90", "p99", "p99.9", "max"];
 impl Bench {
     /// Formats the result for a terminal.
     pub fn text(&self, style: Style) -> String {
-        let word = style.verdict(self.verdict, &format!("{}.", self.word()));
+        let word = style.verdict(self.ruling.verdict(), &format!("{}.", self.word()));
         let lines =
             |texts: Vec<String>| texts.iter().map(|it| style.wrap("", it)).collect::<String>();
         let head = format!("{word} {}\n{}", self.headline(), lines(self.deciding_checks()));
         let tables = self.tables().iter().map(Table::text).join("\n");
-        [head, lines(self.settings()), tables, lines([self.notes(), self.gaps()].concat())]
-            .join("\n")
+        let end = lines(self.notes()) + &check::gap_text(&self.ruling, style);
+        [head, lines(self.settings()), tables, end].join("\n")
     }
 
     pub(super) fn markdown(&self) -> String {
         let lines = |texts: Vec<String>| texts.iter().map(|it| escape(it)).join("\n\n");
         let parts = [
             format!("# {}: {}", self.word(), escape(&self.run.suite)),
-            lines([vec![self.headline()], self.deciding_checks(), self.settings()].concat()),
-            self.tables().iter().map(Table::markdown).join("\n")
-                + "\n"
-                + &lines([self.notes(), self.gaps()].concat()),
+            lines(
+                [vec![self.headline()], self.deciding_checks(), self.gaps(), self.settings()]
+                    .concat(),
+            ),
+            self.tables().iter().map(Table::markdown).join("\n") + "\n" + &lines(self.notes()),
             self.operations_table().markdown() + "\n" + &fenced(&self.run.repeat),
         ];
         parts.join("\n\n") + "\n"
     }
 
     pub(super) fn word(&self) -> &'static str {
-        match self.verdict {
-            Verdict::Invalid => "Failed",
-            _ if self.run.interrupted => "Incomplete",
-            Verdict::Unknown => "Unknown",
-            Verdict::Valid if self.checks.is_empty() => "Measured",
-            Verdict::Valid => "Passed",
-        }
+        let is_incomplete = self.run.interrupted && !self.ruling.is_violated;
+        if is_incomplete { "Incomplete" } else { check::word(&self.ruling, &self.checks) }
     }
 
     pub(super) fn headline(&self) -> String {
@@ -54,6 +50,9 @@ impl Bench {
         }
         let sustained = Step::sustained(&self.steps);
         match sustained.max_by(|one, other| one.ok_per_second.total_cmp(&other.ok_per_second)) {
+            None if self.ruling.verdict() == Verdict::Valid => {
+                "No step ran at its full rate without failures, which the thresholds or waivers accept.".to_owned()
+            }
             None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
             Some(step) => {
                 let p99 = step
@@ -67,14 +66,14 @@ impl Bench {
         }
     }
 
-    /// Returns the checks that decide the verdict.
+    /// Returns the checks that failed, or else all.
     pub(super) fn deciding_checks(&self) -> Vec<String> {
-        let deciding = self.checks.iter().filter(|check| check.verdict == self.verdict);
+        let deciding = self.checks.iter().filter(|check| !check.is_met || !self.ruling.is_violated);
         deciding.map(|check| check.summary.clone()).collect()
     }
 
     pub(super) fn gaps(&self) -> Vec<String> {
-        self.not_checked.iter().map(|gap| format!("Not checked: {gap}")).collect()
+        check::gap_lines(&self.ruling)
     }
 
     fn tables(&self) -> Vec<Table> {

@@ -4,20 +4,22 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
+use checker::{Ruling, Undecided};
 use clap::parser::ValueSource;
 use clap::{Args, CommandFactory as _};
 use itertools::Itertools as _;
-use results::bench::{Bench, Gate, Step};
+use results::batch::Run;
+use results::bench::{Gate, Step};
 use results::{RunInfo, Style};
 
-use super::{BenchArguments, Prepared, case};
+use super::{BenchArguments, NO_THRESHOLDS, Prepared, case, interruption, machine};
 use crate::cli::execution::Execution;
-use crate::cli::result::{Reporter, ResultOptions};
+use crate::cli::result::{Reporter, ResultOptions, refuse_known_gaps};
 use crate::cli::{Arguments, Failure, exit_code, print_error, say, style};
 use crate::plan::bench::{Benchmark, Pace};
 use crate::trials::Seeds;
 use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
-use crate::trials::compare::{FEWEST_RUNS, Turns, read_benchmarks};
+use crate::trials::compare::{Conditions, FEWEST_RUNS, Round, Turns, conditions, read_rounds};
 use crate::trials::subject::{Document, Subject};
 
 const DEFAULT_ROUNDS: u64 = 5;
@@ -30,7 +32,7 @@ pub(super) struct GateArguments {
     /// Repeat the benchmark so many times, each on a new cluster [default with --baseline: 5]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(FEWEST_RUNS as u64..=ROUNDS_MAX as u64))]
     rounds: Option<u64>,
-    /// Compare with the directory of an earlier --rounds, or with another build of the server, which alternates with this one
+    /// Compare with the directory of an earlier --rounds that passed, or with another build of the server, which alternates with this one
     #[arg(long, value_name = "PATH")]
     baseline: Option<PathBuf>,
     /// How much worse a metric may be, such as p99=20%,throughput=5%. A percentage alone applies to p50 and p99, or to
@@ -40,13 +42,7 @@ pub(super) struct GateArguments {
     /// The build to measure, in place of the target's `program`
     #[arg(long, value_name = "PATH", conflicts_with = "address")]
     candidate: Option<PathBuf>,
-    /// Compare with a stored result from another kind of machine
-    #[arg(long, requires = "baseline")]
-    allow_other_machine: bool,
 }
-
-/// The directories and results of the rounds of one side.
-type Side = (Vec<PathBuf>, Vec<Bench>);
 
 impl GateArguments {
     pub(super) fn is_given(&self) -> bool {
@@ -78,18 +74,15 @@ impl GateArguments {
         if self.tolerance.is_empty() { &[Tolerance::DEFAULT] } else { &self.tolerance }
     }
 
-    fn warn_of_short_rounds(&self, benchmark: &Benchmark) {
-        let rates = benchmark.rates.iter().filter_map(|it| match it {
-            Pace::Rate(rate) => Some(*rate),
-            Pace::ClosedLoop | Pace::Ramp => None,
-        });
-        // Faults and a spike determine the length of a round.
-        let is_plain = self.baseline.is_some() && !benchmark.has_periods();
-        let Some(rate) = rates.min().filter(|_| is_plain) else { return };
-        let operations = (f64::from(rate) * benchmark.duration.as_secs_f64()) as u64;
-        for warning in self.tolerances().iter().filter_map(|it| it.lack_of_samples(operations)) {
-            print_error(&format!("warning: {warning}"));
-        }
+    /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
+    fn known_gaps(&self, benchmark: &Benchmark, stored: &[Round]) -> Vec<Undecided> {
+        let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
+        let planned =
+            Conditions::planned(&benchmark.description(), Some(machine())).with_rates(rates);
+        let mut gaps = conditions::gaps(&Round::gated(stored), &[planned], false);
+        let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
+        gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
+        gaps
     }
 }
 
@@ -99,56 +92,70 @@ pub(super) fn run(
     prepared: Prepared,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let options = &arguments.gate;
-    options.check(&prepared.benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
-    options.warn_of_short_rounds(&prepared.benchmark);
+    let (options, benchmark) = (&arguments.gate, &prepared.benchmark);
+    options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
     let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
-    let stored = stored.transpose().map_err(Failure::usage)?;
+    let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
+    refuse_known_gaps(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
     let home = reporter.home(&arguments.runs.join(&prepared.info.suite))?;
-    let turns = turns(arguments, &prepared, stored.is_some(), home.clone())?;
-    let count = turns.seeds.count();
-    let mut done = 0;
-    print_error(&format!("bench   {}: {count} rounds in {}", prepared.info.suite, home.display()));
-    let executed = turns.execute(|| {
+    let turns = turns(arguments, &prepared, !stored.is_empty(), home.clone())?;
+    // Otherwise the rounds of an interrupted gate would look like a baseline that has passed.
+    let info = RunInfo { interrupted: true, ..prepared.info.clone() };
+    let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
+    unfinished.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
+    unfinished.save(&home).map_err(Failure::harness)?;
+    execute(&turns, &prepared.info.suite).map_err(Failure::harness)?;
+    let [before, after] = turns.sides();
+    let baseline = if turns.before.is_some() {
+        read_rounds(&before).map_err(Failure::harness)?
+    } else {
+        stored
+    };
+    let candidate = read_rounds(&after).map_err(Failure::harness)?;
+    let rounds =
+        Rounds { baseline: &baseline, candidate: &candidate, are_pairs: turns.before.is_some() };
+    let info = measured_info(prepared.info, &candidate[0].bench.run, options);
+    let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
+    gate.baseline = unfinished.baseline;
+    gate.ruling.not_checked.retain(|it| options.baseline.is_none() || it != NO_THRESHOLDS);
+    let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
+    let [old, new] =
+        [baseline, candidate].map(|side| side.into_iter().map(|it| it.directory).collect_vec());
+    gate.write(&home, &steps, [&old, &new]).map_err(Failure::harness)?;
+    let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
+    reporter.add(Run { directory: Some(home.clone()), ..case });
+    say(&format!("\n{}\nReport  {}", gate.text(style()), home.join("report.html").display()))?;
+    Ok(exit_code(gate.ruling.verdict()))
+}
+
+fn execute(turns: &Turns, suite: &str) -> Result<()> {
+    let (mut done, count) = (0, turns.seeds.count());
+    print_error(&format!("bench   {suite}: {count} rounds in {}", turns.runs.display()));
+    turns.execute(|| {
         done += 1;
         print_error(&format!("round {done} of {count} done"));
-    });
-    executed.map_err(Failure::harness)?;
-    let read = |side: &PathBuf| {
-        Ok::<Side, _>(read_benchmarks(side).map_err(Failure::harness)?.into_iter().unzip())
-    };
-    let [before, after] = turns.sides();
-    let baseline = if turns.before.is_some() { read(&before)? } else { stored.unwrap_or_default() };
-    let candidate = read(&after)?;
-    let rounds = Rounds {
-        baseline: &baseline.1,
-        candidate: &candidate.1,
-        are_pairs: turns.before.is_some(),
-        allows_other_machine: options.allow_other_machine,
-    };
-    let gate = judge(&rounds, options, prepared.info);
-    let steps = candidate.1[0].steps.iter().map(Step::name).collect_vec();
-    gate.write(&home, &steps, [&baseline.0, &candidate.0]).map_err(Failure::harness)?;
-    let mut run = case(&gate.run, "rounds", &gate.checks, &gate.not_checked);
-    run.details = gate.text(Style::PLAIN);
-    run.directory = Some(home.clone());
-    reporter.add(run);
-    say(&format!("\n{}\nReport  {}", gate.text(style()), home.join("report.html").display()))?;
-    Ok(exit_code(gate.verdict))
+    })
+}
+
+/// Describes the servers that a new `round` has run, because `--candidate` replaces those of the file.
+fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> RunInfo {
+    let mut configuration = round.configuration.clone();
+    configuration.extend(
+        options.candidate.iter().map(|it| ("candidate".to_owned(), it.display().to_string())),
+    );
+    RunInfo { network_mode: round.network_mode.clone(), configuration, ..planned }
 }
 
 /// Reads the rounds of an earlier result, without those of its own baseline.
-fn read_stored(path: &Path) -> Result<Side> {
-    let mut rounds = read_benchmarks(path)?;
-    let top = path.canonicalize()?;
-    rounds.retain(|(directory, _)| !Turns::is_baseline_below(directory, &top));
+fn read_stored(path: &Path) -> Result<Vec<Round>> {
+    let rounds = read_rounds(path)?;
     ensure!(
         rounds.len() >= FEWEST_RUNS,
         "a stored baseline needs at least {FEWEST_RUNS} finished rounds, and {} has {}: make one with --rounds",
         path.display(),
         rounds.len()
     );
-    Ok(rounds.into_iter().unzip())
+    Ok(rounds)
 }
 
 fn turns(
@@ -208,16 +215,4 @@ fn forwarded_options() -> Result<Vec<OsString>> {
         }
     }
     Ok(words)
-}
-
-fn judge(rounds: &Rounds<'_>, options: &GateArguments, info: RunInfo) -> Gate {
-    let (metrics, checks) = rounds.judge(options.tolerances());
-    let network_mode = rounds.candidate[0].run.network_mode.clone();
-    let mut gate = Gate::new(RunInfo { network_mode, ..info }, rounds.candidate.len(), checks);
-    gate.metrics = metrics;
-    gate.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
-    let gaps = rounds.candidate.iter().flat_map(|it| &it.not_checked).unique();
-    gate.not_checked =
-        gaps.filter(|it| gate.baseline.is_none() || *it != super::NO_THRESHOLDS).cloned().collect();
-    gate
 }

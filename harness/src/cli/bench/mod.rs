@@ -2,13 +2,12 @@
 
 mod gate;
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 
 use anyhow::{Result, ensure};
-use checker::Verdict;
+use checker::{Gap, Reason, Ruling, WaiverSyntax};
 use clap::Args;
 use itertools::Itertools as _;
 use procfs::Current as _;
@@ -21,13 +20,12 @@ use workloads::bench::BenchProtocol;
 use self::gate::GateArguments;
 use super::access::AccessArguments;
 use super::input::{seed, suite_text};
-use super::result::{Reporter, ResultOptions};
+use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
 use super::run::until_signal;
 use super::{Failure, command_line, exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
-use crate::plan::bench::{Benchmark, Intervals, Options};
-use crate::plan::fault::FaultSpec;
+use crate::plan::bench::{Benchmark, Options, Threshold};
 use crate::plan::seed::Seed;
 use crate::run::bench::{Conclusion, Servers, Session};
 
@@ -39,15 +37,16 @@ does that.
 Examples:
   schism bench                                     the bundled store, up to saturation
   schism bench --policy siblings -n 3 -r 1 -w 2    with other quorums, and vector clocks
-  schism bench etcd --mix b --rates 1000,2000 --thresholds p99=20ms
+  schism bench etcd --no-faults --mix b --rates 1000,2000 --thresholds p99=20ms
   schism bench redis --address 127.0.0.1:6379 --rates closed-loop --pipeline 16
   schism bench etcd --faults --rates 500 --timeout 10s --thresholds recovery=5s
   schism bench --rates 1000 --spike 50000          whether it recovers from overload
   schism bench mine.yaml --baseline old/server --tolerance p99=10%
   schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
 
-Exit codes: 0 no threshold or tolerance was missed, 1 one was missed or a node crashed, 2 the
-measurement does not decide, 254 wrong usage, 255 the harness failed or was interrupted.";
+Exit codes: 0 every threshold and tolerance was met, 1 one was missed or a node crashed, 2 the
+measurement has a gap that is not waived, 254 wrong usage or settings that cannot pass, 255 the
+harness failed or was interrupted.";
 
 const NO_THRESHOLDS: &str = "latency and throughput, without --thresholds";
 
@@ -81,6 +80,8 @@ pub(crate) struct BenchArguments {
     gate: GateArguments,
     #[command(flatten)]
     result: ResultOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
 }
 
 /// Runs a benchmark, writes its reports, and prints the result.
@@ -106,8 +107,12 @@ fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
     let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
     let mut options = arguments.options.clone();
     options.is_external = !arguments.address.is_empty();
+    options.is_gate = arguments.gate.is_given();
     let mut benchmark =
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
+    benchmark.suite.waive.extend_from_slice(&arguments.waive.waivers);
+    let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
+    refuse_known_gaps(benchmark.lack_of_samples(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
     network::check(&plan.suite, arguments.network_mode)?;
@@ -125,8 +130,7 @@ fn measure(
     let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let _seal = super::withhold::SealOnDrop(directory.path());
-    let mut not_checked = benchmark.not_checked.clone();
-    not_checked.extend(benchmark.thresholds.is_empty().then(|| NO_THRESHOLDS.to_owned()));
+    let scope = scope(&benchmark);
     let avoids_replicas =
         benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
     let (steps, measured) = mpsc::channel();
@@ -138,7 +142,7 @@ fn measure(
         report: print_error,
         steps,
     };
-    let conclusion = if arguments.address.is_empty() {
+    let ended = if arguments.address.is_empty() {
         info.network_mode = network::enter(&plan, arguments.network_mode)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
@@ -146,55 +150,62 @@ fn measure(
         until_signal(session.on_servers(Servers { nodes, avoids_replicas }))
     };
     let recordings: Vec<Recording> = measured.try_iter().collect();
-    let bench = result(info, conclusion.as_ref().ok(), &recordings, not_checked);
+    let (mut conclusion, error) = match ended {
+        Ok(conclusion) => (conclusion, None),
+        Err(error) => (Conclusion { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
+    };
+    conclusion.gaps.splice(..0, scope);
+    let bench = Bench {
+        format: Bench::FORMAT,
+        run: RunInfo { interrupted: error.is_some(), ..info },
+        ruling: conclusion.ruling(&plan.suite.waive),
+        checks: conclusion.checks,
+        steps: recordings.iter().map(Step::of).collect(),
+        machine: Some(machine()),
+    };
     if !recordings.is_empty() {
         if !bench.run.interrupted {
-            let case = case(&bench.run, "thresholds", &bench.checks, &bench.not_checked);
-            let directory = Some(directory.path().to_owned());
-            reporter.add(Run { directory, details: bench.text(Style::PLAIN), ..case });
+            let case = case(
+                &bench.run,
+                "thresholds",
+                &bench.ruling,
+                &bench.checks,
+                bench.text(Style::PLAIN),
+            );
+            reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
         }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
         say(&format!("\n{}\nReport  {}", bench.text(style()), directory.report_html().display()))?;
     }
-    conclusion.map(|_| exit_code(bench.verdict)).map_err(Failure::harness)
+    error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
 }
 
-fn worst(checks: &[Check]) -> Verdict {
-    checks.iter().map(|it| it.verdict).max().unwrap_or(Verdict::Valid)
-}
-
-/// Returns the checks of a complete benchmark as the case of a result.
-fn case(info: &RunInfo, name: &str, checks: &[Check], not_checked: &[String]) -> Run {
-    let checks_except =
-        |verdict| checks.iter().filter(move |it| it.verdict != verdict).map(|it| &it.summary);
+/// Returns the result of a complete benchmark or gate as a case. `details` is its whole text.
+fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: String) -> Run {
     let mut case = Run {
         case: Some(name.to_owned()),
-        message: checks_except(Verdict::Valid).join(" "),
-        ..Run::new(&info.suite, info.seed, worst(checks).into(), &info.repeat)
+        message: checks.iter().filter(|it| !it.is_met).map(|it| &it.summary).join(" "),
+        ..Run::new(&info.suite, info.seed, ruling.verdict().into(), &info.repeat)
     };
+    case.apply_ruling(ruling, WaiverSyntax::Option);
     case.scope.checked =
-        checks_except(Verdict::Unknown).map(|it| it.trim_end_matches('.').to_owned()).collect();
-    case.scope.not_checked = not_checked.to_vec();
-    case
+        checks.iter().map(|it| it.summary.trim_end_matches('.').to_owned()).collect();
+    Run { details, ..case }
 }
 
-/// Sums up a benchmark. Without a `conclusion` it did not reach its end.
-fn result(
-    info: RunInfo,
-    conclusion: Option<&Conclusion>,
-    recordings: &[Recording],
-    mut not_checked: Vec<String>,
-) -> Bench {
-    not_checked.extend(conclusion.iter().flat_map(|it| it.not_checked.iter().cloned()));
-    Bench {
-        format: Bench::FORMAT,
-        run: RunInfo { interrupted: conclusion.is_none(), ..info },
-        verdict: conclusion.map_or(Verdict::Unknown, |it| worst(&it.checks)),
-        checks: conclusion.map(|it| it.checks.clone()).unwrap_or_default(),
-        steps: recordings.iter().map(Step::of).collect(),
-        not_checked,
-        machine: Some(machine()),
-    }
+/// Returns the gap of a benchmark or gate that did not reach its end.
+fn interruption() -> Gap {
+    Reason::Interrupted.because("the benchmark did not reach its end").into()
+}
+
+/// Returns what the settings of `benchmark` leave out.
+fn scope(benchmark: &Benchmark) -> Vec<Gap> {
+    let faults = benchmark.omits_faults.then_some("the suite's faults, without --faults");
+    faults
+        .into_iter()
+        .chain(benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS))
+        .map(Gap::scope)
+        .collect()
 }
 
 /// Describes what decides the speed of this machine, and of the generator on it.
@@ -213,7 +224,7 @@ fn machine() -> String {
 }
 
 fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunInfo {
-    let mut configuration = load(benchmark);
+    let mut configuration = benchmark.description();
     let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
     if nodes.is_empty() {
         nodes = plan.suite.member_names();
@@ -237,48 +248,6 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
         interrupted: false,
         configuration,
     }
-}
-
-/// Describes the load for the head of the reports.
-fn load(benchmark: &Benchmark) -> BTreeMap<String, String> {
-    let Benchmark { mix, distribution, records, connections, pipeline, warm_up, duration, .. } =
-        benchmark;
-    let values = match benchmark.protocol {
-        BenchProtocol::Registers(_) => "one integer".to_owned(),
-        _ => format!("{} bytes", benchmark.value_bytes),
-    };
-    let arrivals = if benchmark.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
-    let contexts = match benchmark.protocol {
-        BenchProtocol::Siblings(_) => "; each write first reads its context",
-        _ => "",
-    };
-    let described = [
-        ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
-        ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
-        ("steps", format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64())),
-    ];
-    let timeout = ("timeout", format!("{:?}", benchmark.timeout));
-    let spike = benchmark.spike.map(|it| {
-        ("spike", format!("{}/s from {:?} to {:?}", it.rate, it.span().start, it.span().end))
-    });
-    let all = described
-        .into_iter()
-        .chain([timeout])
-        .chain(spike)
-        .chain(faults(benchmark).map(|it| ("faults", it)));
-    all.map(|(name, text)| (name.to_owned(), text)).collect()
-}
-
-/// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
-fn faults(benchmark: &Benchmark) -> Option<String> {
-    let suite = &benchmark.suite;
-    let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");
-    let settings =
-        serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
-    let checksum = settings
-        .iter()
-        .fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(u32::from(*byte)));
-    Some(format!("{kinds} (settings {checksum:08x})"))
 }
 
 /// Resolves `--address`, and makes `protocol` use any TLS settings and password.

@@ -17,4 +17,4 @@ mod waive;
 pub(super) use self::options::{ResultOptions, record_wrong_usage};
 pub(super) use self::output::{Output, conclusion_code};
 pub(super) use self::reporter::Reporter;
-pub(super) use self::waive::WaiveOption;
+pub(super) use self::waive::{WaiveOption, refuse_known_gaps};

@@ -1,11 +1,28 @@
 //! The option that waives a gap.
 
-use checker::Waiver;
+use anyhow::anyhow;
+use checker::{Gap, Ruling, Undecided, Waiver, WaiverSyntax};
 use clap::Args;
+use itertools::Itertools as _;
+
+use crate::cli::Failure;
 
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 pub(crate) struct WaiveOption {
     /// Accept a gap that would make the result unknown, and say why; repeatable
     #[arg(long = "waive", value_name = "GAP=REASON", help_heading = "Result")]
     pub(crate) waivers: Vec<Waiver>,
+}
+
+/// Refuses a command whose `gaps` are known before it runs, unless `waivers` accept them.
+pub(crate) fn refuse_known_gaps(
+    gaps: impl IntoIterator<Item = Undecided>,
+    waivers: &[Waiver],
+) -> Result<(), Failure> {
+    let undecided = Ruling::of(false, gaps.into_iter().map(Gap::from), waivers).undecided;
+    if undecided.is_empty() {
+        return Ok(());
+    }
+    let remedies = results::gaps::remedies(&undecided, WaiverSyntax::Option).join("\n");
+    Err(Failure::usage(anyhow!("this cannot pass: {}\n{remedies}", undecided.iter().join("; "))))
 }

@@ -5,13 +5,12 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use results::browse::{Catalogue, Difference, ListedRun, Query, State};
-use serde_json::Value;
 
 use super::listed_run::{PLAN, plan};
 use super::reply::Refusal;
 use super::root::Root;
-use crate::cli::compare::{figure_cells, headline};
-use crate::trials::compare::{Comparison, FigureChange, PropertyChange};
+use crate::cli::compare::{figure_cells, summary};
+use crate::trials::compare::{Comparison, FigureChange, PropertyChange, flatten};
 
 /// Renders the difference of the two runs that `query` has chosen.
 pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<String, Refusal> {
@@ -22,7 +21,7 @@ pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<
         Ok(it) => {
             let properties = it.promises.iter().map(promise_row).collect();
             (
-                changed_promises(&it).unwrap_or_else(|| headline(&it)),
+                changed_promises(&it).unwrap_or_else(|| summary(&it)),
                 properties,
                 it.figures.iter().map(figure_row).collect(),
             )
@@ -72,24 +71,6 @@ fn suite(root: &Root, run: &ListedRun) -> Option<BTreeMap<String, String>> {
     }
     values.remove("about");
     Some(values)
-}
-
-fn flatten(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
-    match value {
-        Value::Object(members) => {
-            for (key, inner) in members {
-                flatten(&format!("{path}.{key}"), inner, values);
-            }
-        }
-        Value::Array(items) if items.iter().any(Value::is_object) => {
-            for (index, inner) in items.iter().enumerate() {
-                flatten(&format!("{path}[{index}]"), inner, values);
-            }
-        }
-        _ => {
-            values.insert(path.to_owned(), value.to_string().replace('"', "").replace(',', ", "));
-        }
-    }
 }
 
 /// Returns each path whose value differs, with both values.

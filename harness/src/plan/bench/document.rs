@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use checker::Waiver;
 use serde::Deserialize;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::bench::BenchProtocol;
@@ -15,8 +16,8 @@ use crate::plan::suite::{
 };
 
 /// The keys of a suite that every benchmark uses, and those that it uses with the suite's faults.
-const USED_KEYS: [&str; 8] =
-    ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults"];
+const USED_KEYS: [&str; 9] =
+    ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults", "waive"];
 const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
 
 /// The format of the file.
@@ -32,6 +33,8 @@ pub(super) struct Document {
     timeouts: Timeouts,
     #[serde(default)]
     bench: Options,
+    #[serde(default)]
+    waive: Vec<Waiver>,
     phases: Option<Phases>,
     #[serde(default, with = "singleton_map_recursive")]
     faults: Vec<FaultSpec>,
@@ -60,6 +63,7 @@ impl Document {
             cluster: suite.cluster,
             timeouts: suite.timeouts,
             bench: Options::default(),
+            waive: suite.waive,
             phases: with_faults.then_some(suite.phases),
             omits_faults: !with_faults && !suite.faults.is_empty(),
             faults: if with_faults { suite.faults } else { Vec::new() },
@@ -67,6 +71,12 @@ impl Document {
             must_elect_within: suite.must_elect_within.filter(|_| with_faults),
             unused_keys: unused.map(str::to_owned).collect(),
         }
+    }
+
+    /// Leaves out its faults.
+    pub(super) fn remove_faults(&mut self) {
+        self.omits_faults |= !self.faults.is_empty();
+        self.faults.clear();
     }
 
     /// Takes each setting from `asked`, else from the file, else its default.
@@ -122,9 +132,7 @@ impl Document {
             duration: asked.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
             timeout: asked.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
             thresholds: kept.chain(&asked.thresholds).copied().collect(),
-            not_checked: Vec::from_iter(
-                self.omits_faults.then(|| "the suite's faults, without --faults".to_owned()),
-            ),
+            omits_faults: self.omits_faults,
             unused: self.unused_keys.clone(),
             suite,
             speaks,
@@ -193,7 +201,7 @@ impl Document {
             variables: std::collections::BTreeMap::new(),
             found_by: None,
             known_failures: Vec::new(),
-            waive: Vec::new(),
+            waive: self.waive.clone(),
             bug: self.bug,
             cluster: self.cluster.clone(),
             workloads: Vec::new(),

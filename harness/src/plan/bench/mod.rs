@@ -8,6 +8,7 @@
 //!
 //! An ordinary suite is a benchmark too, with the default load. Its workloads are not used, and its faults only if asked for.
 
+mod description;
 mod document;
 mod faults;
 mod options;
@@ -20,6 +21,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use checker::{Reason, Undecided};
+use results::Percentile;
 use workloads::Protocol;
 use workloads::bench::{BenchProtocol, KeyDistribution, Kind, Mix, ValueBytes};
 
@@ -60,8 +63,8 @@ pub(crate) struct Benchmark {
     pub(crate) timeout: Duration,
     pub(crate) thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
-    /// What the file asks for and the verdict does not cover.
-    pub(crate) not_checked: Vec<String>,
+    /// Whether the file has faults that are left out.
+    pub(crate) omits_faults: bool,
     /// The other settings that have no effect.
     pub(crate) unused: Vec<String>,
 }
@@ -76,11 +79,14 @@ impl Benchmark {
     pub(crate) fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
         super::references::register(Some(name), text);
         let text = &*super::references::resolve(text, yaml::BYTES_MAX);
-        let document = if has_key(text, "workloads") && !has_key(text, "bench") {
+        let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
             Document::of_suite(Suite::parse(name, text)?, text, asked.faults)
         } else {
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
+        if asked.no_faults {
+            document.remove_faults();
+        }
         let mut benchmark = document.resolve(asked).map_err(|mistake| {
             let is_in_file = has_key(text, "bench")
                 && document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
@@ -104,6 +110,23 @@ impl Benchmark {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
+    /// Returns a gap if a step at a fixed rate is too short for one of these `percentiles`.
+    pub(crate) fn lack_of_samples(
+        &self,
+        percentiles: impl Iterator<Item = Percentile>,
+    ) -> Option<Undecided> {
+        let rate = self.rates.iter().filter_map(|it| it.rate()).min()?;
+        let of_spike = self.spike.map_or(0.0, |it| it.extra_operations(rate));
+        let operations = (f64::from(rate) * self.duration.as_secs_f64() + of_spike).ceil() as u64;
+        let percentile = percentiles.max_by_key(|it| it.samples_needed())?;
+        let needed = percentile.samples_needed();
+        (operations < needed).then(|| {
+            Reason::TooFewOperations.because(format!(
+                "{percentile} needs {needed} operations, and the step at {rate}/s has about {operations}"
+            ))
+        })
+    }
+
     /// Whether it stores records.
     pub(crate) fn has_writes(&self) -> bool {
         Kind::SUPPORTED
@@ -114,8 +137,16 @@ impl Benchmark {
     fn validate_periods(&self, asked: &Options) -> Result<(), ValidationError> {
         let refuse = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
         let has_faults = !self.suite.faults.is_empty();
+        let has_verdict = asked.is_gate || self.spike.is_some() || !self.thresholds.is_empty();
         match (&self.rates[..], self.spike) {
             _ if asked.faults && !has_faults => refuse("faults", "the file has no faults"),
+            _ if self.omits_faults && has_verdict && !asked.no_faults && !asked.is_external => {
+                refuse(
+                    "faults",
+                    "the suite has faults, on which a threshold or a gate depends: add --faults to inject them, or \
+                 --no-faults to leave them out",
+                )
+            }
             _ if asked.is_external && has_faults => {
                 refuse("address", "faults need a cluster that the benchmark starts")
             }

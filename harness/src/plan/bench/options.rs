@@ -18,24 +18,33 @@ use crate::plan::words::{duration_or_seconds, named, parsed};
 #[derive(Clone, Debug, Default, Args, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct Options {
     /// Whether the servers are already running, with keyspaces that the file need not list.
     #[arg(skip)]
     #[serde(skip)]
     pub(crate) is_external: bool,
+    /// Whether the result is a gate, or its baseline.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) is_gate: bool,
     /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]
     pub(super) rates: Option<Vec<Pace>>,
     /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000; with faults or a
-    /// spike also during.p99=1s,after.errors=0,recovery=5s
+    /// spike also during.p99=1s,after.errors=0,recovery=5s [default without faults and a spike: errors=1%]
     #[arg(long, alias = "threshold", value_delimiter = ',')]
     #[serde(deserialize_with = "thresholds")]
     pub(super) thresholds: Vec<Threshold>,
-    /// Inject the faults of a suite; those of a benchmark file are always injected
+    /// Inject the faults of a suite; those of a benchmark file are injected by default
     #[arg(long)]
     #[serde(skip)]
     pub(super) faults: bool,
+    /// Leave out the faults of the file. A suite with faults needs this or --faults for a threshold or a gate
+    #[arg(long, conflicts_with = "faults")]
+    #[serde(skip)]
+    pub(super) no_faults: bool,
     /// Test recovery from overload: raise the rate to this for a while, such as 5000 or
     /// 5000,at=5s,lasting=10s
     #[arg(long, value_name = "RATE")]

@@ -74,6 +74,13 @@ impl Ramp {
     }
 }
 
+impl Pace {
+    /// Returns its rate, if that is fixed.
+    pub(crate) fn rate(self) -> Option<u32> {
+        if let Pace::Rate(rate) = self { Some(rate) } else { None }
+    }
+}
+
 impl FromStr for Pace {
     type Err = String;
 

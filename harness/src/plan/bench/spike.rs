@@ -48,6 +48,11 @@ impl Spike {
         self.at..self.at.saturating_add(self.lasting)
     }
 
+    /// Returns how many operations it adds to a step at the rate `base`.
+    pub(crate) fn extra_operations(&self, base: u32) -> f64 {
+        f64::from(self.rate.saturating_sub(base)) * self.lasting.as_secs_f64()
+    }
+
     /// Returns the rate over a whole step, which has the rate `base` otherwise.
     pub(crate) fn over(&self, base: u32, warm_up: Duration) -> Rate {
         const STEP: Duration = Duration::from_nanos(1);

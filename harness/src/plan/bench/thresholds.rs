@@ -6,7 +6,7 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use checker::Verdict;
+use checker::{Reason, Undecided};
 use results::Percentile;
 use results::bench::{Check, Disturbance, Period, Recording, Sample, Step};
 
@@ -14,7 +14,6 @@ use crate::plan::words::duration;
 
 /// By how much throughput may fall short, because the wait of operations varies a little even if a server keeps up.
 const TOLERANCE: f64 = 0.005;
-const SHORT_OF_CPU: &str = "but the generator was short of CPU time";
 
 /// A limit for one figure of a step, or of one of its periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,8 +34,8 @@ enum Limit {
     Recovery(Duration),
 }
 
-/// Whether a limit is met, if that is known, and what was measured.
-type Outcome = (Option<bool>, String);
+/// Whether a limit is met, or why that is not known, and what was measured.
+type Outcome = (Result<bool, Reason>, String);
 
 /// Splits a name such as `during.p99` into its period and its figure.
 pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
@@ -46,6 +45,10 @@ pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
 }
 
 impl Threshold {
+    /// Applies to a step without faults and a spike, unless there is another limit for `errors`.
+    pub(crate) const DEFAULT_ERRORS: Threshold =
+        Threshold { period: None, limit: Limit::Errors(1.0) };
+
     pub(super) fn new(name: &str, text: &str) -> Result<Threshold, String> {
         let (period, figure) = split_period(name);
         let time = || duration(text).map_err(|why| format!("{name}: {why}"));
@@ -94,8 +97,24 @@ impl Threshold {
         self.period.is_some() || matches!(self.limit, Limit::Recovery(_))
     }
 
-    pub(crate) fn limits_errors(&self) -> bool {
-        matches!(self.limit, Limit::Errors(_))
+    /// Whether it limits the failures in `period`.
+    pub(crate) fn limits_errors(&self, period: Period) -> bool {
+        matches!(self.limit, Limit::Errors(_)) && self.period.is_none_or(|it| it == period)
+    }
+
+    /// Whether it states which rate is needed in the whole step, or before the faults.
+    pub(crate) fn limits_throughput(&self) -> bool {
+        matches!(self.limit, Limit::Throughput(_))
+            && self.period.is_none_or(|it| it == Period::Before)
+    }
+
+    pub(crate) fn limits_recovery(&self) -> bool {
+        matches!(self.limit, Limit::Recovery(_))
+    }
+
+    /// Returns the percentile that it limits.
+    pub(crate) fn percentile(&self) -> Option<Percentile> {
+        if let Limit::Latency(percentile, _) = self.limit { Some(percentile) } else { None }
     }
 
     /// Whether every step must meet it. Throughput is asked only of the fastest.
@@ -103,33 +122,63 @@ impl Threshold {
         !matches!(self.limit, Limit::Throughput(_))
     }
 
-    /// Compares a step with the limit.
-    pub(crate) fn check(self, recording: &Recording) -> Check {
+    /// Compares a step with the limit. A miss that the generator may have caused is a gap.
+    pub(crate) fn check(self, recording: &Recording) -> Result<Check, Undecided> {
         let step = Step::of(recording);
         let sample = recording.sample(self.period);
         let (is_met, measured) = match self.limit {
-            Limit::Latency(percentile, limit) => match latency(&sample, percentile, limit) {
-                (Some(false), measured)
-                    if self.period.is_none()
-                        && is_late_by_itself(recording, &step, percentile, limit) =>
-                {
-                    (None, format!("{measured}, {SHORT_OF_CPU}"))
-                }
-                outcome => outcome,
-            },
+            Limit::Latency(percentile, limit) => latency(&sample, percentile, limit),
             Limit::Errors(limit) => errors(&sample, limit),
-            Limit::Throughput(least) => match throughput(&sample, least) {
-                (Some(false), measured) if step.is_generator_busy() => {
-                    (None, format!("{measured}, {SHORT_OF_CPU}"))
-                }
-                outcome => outcome,
-            },
+            Limit::Throughput(least) => throughput(self.rate(recording), least),
             Limit::Recovery(limit) => recovery(&step.disturbances, limit),
         };
-        let verdict = is_met
-            .map_or(Verdict::Unknown, |it| if it { Verdict::Valid } else { Verdict::Invalid });
-        let period = self.period.map(|it| format!(", {it}")).unwrap_or_default();
-        Check { verdict, summary: format!("At {}{period}: {measured}.", step.name()) }
+        let place = step.name() + &self.period.map(|it| format!(", {it}")).unwrap_or_default();
+        match is_met {
+            Ok(false) if self.may_be_missed_by_generator(recording, &step) => Reason::LateGenerator
+                .unknown(format!(
+                    "at {place}: {measured}, but the generator was short of CPU time"
+                )),
+            Ok(is_met) => Ok(Check { is_met, summary: format!("At {place}: {measured}.") }),
+            Err(reason) => reason.unknown(format!("at {place}: {measured}")),
+        }
+    }
+
+    /// Returns the successful operations a second, as if exactly the asked rate had been scheduled. `None` for an
+    /// empty period.
+    fn rate(self, recording: &Recording) -> Option<f64> {
+        let sample = recording.sample(self.period);
+        let seconds = (sample.duration + sample.queue_growth).as_secs_f64();
+        let rate =
+            sample.answered.count() as f64 / seconds / recording.scheduled_share(self.period);
+        let is_empty =
+            sample.duration.is_zero() || recording.asked_per_second.is_some() && sample.due() == 0;
+        (!is_empty).then_some(rate)
+    }
+
+    fn may_be_missed_by_generator(self, recording: &Recording, step: &Step) -> bool {
+        let is_missed = |outcome: Outcome| outcome.0 == Ok(false);
+        let is_busy = step.is_generator_busy();
+        let mut sample = recording.undelayed_sample(self.period);
+        match self.limit {
+            Limit::Latency(percentile, limit) => {
+                // Operations also wait for a connection whose reply a busy generator has not read yet.
+                if is_busy && self.period.is_none() && step.troubles.late > 0 {
+                    sample.answered.clone_from(&recording.service_times);
+                }
+                !is_missed(latency(&sample, percentile, limit))
+            }
+            Limit::Errors(limit) => {
+                let excused = if is_busy { 1.0 } else { step.generator_delayed } * step.due as f64;
+                let unexcused =
+                    sample.unsuccessful.saturating_sub(step.troubles.shed.min(excused as u64));
+                unexcused as f64 * 100.0 <= limit * sample.due() as f64
+            }
+            Limit::Throughput(least) => {
+                let rate = self.rate(recording).map(|it| step.undelayed_throughput(it));
+                is_busy || !is_missed(throughput(rate, least))
+            }
+            Limit::Recovery(_) => !recording.has_kept_time(),
+        }
     }
 }
 
@@ -142,53 +191,34 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome 
     let is_met = rank == 0 || value.is_some_and(|value| value <= limit);
     let value = match value {
         _ if is_met && due < needed => {
-            return (
-                None,
-                format!(
-                    "{percentile} needs {needed} operations, and there were {due}; raise `duration`"
-                ),
-            );
+            let lack = format!("{percentile} needs {needed} operations, and there were {due}");
+            return (Err(Reason::TooFewOperations), lack);
         }
         Some(value) if due < needed => format!("at least {value:?}"),
         Some(value) => format!("{value:?}"),
         None => "an operation that failed or exceeded `timeout`".to_owned(),
     };
-    (Some(is_met), format!("{percentile} is {value}; the limit is {limit:?}"))
-}
-
-/// Whether a limit may have been missed only because the generator sent operations late.
-fn is_late_by_itself(
-    recording: &Recording,
-    step: &Step,
-    percentile: Percentile,
-    limit: Duration,
-) -> bool {
-    let is_within = |us: Option<u64>| us.is_some_and(|it| Duration::from_micros(it) <= limit);
-    let rank = percentile.rank(step.due);
-    let without_late = rank.saturating_sub(step.troubles.late).max(1);
-    step.troubles.late > 0
-        && is_within(recording.service_times.microseconds_at(rank))
-        && (step.is_generator_busy()
-            || is_within(recording.latencies().microseconds_at(without_late)))
+    (Ok(is_met), format!("{percentile} is {value}; the limit is {limit:?}"))
 }
 
 fn errors(sample: &Sample, limit: f64) -> Outcome {
     let (unsuccessful, due) = (sample.unsuccessful, sample.due());
     let is_met = (due > 0).then_some(unsuccessful as f64 * 100.0 <= limit * due as f64);
     (
-        is_met,
+        is_met.ok_or(Reason::TooFewOperations),
         format!("{unsuccessful} of {due} operations failed or were shed; the limit is {limit}%"),
     )
 }
 
-fn throughput(sample: &Sample, least: u32) -> Outcome {
-    if sample.duration.is_zero() {
-        return (None, "the period is empty, so it has no throughput".to_owned());
-    }
-    let rate =
-        sample.answered.count() as f64 / (sample.duration + sample.queue_growth).as_secs_f64();
+fn throughput(rate: Option<f64>, least: u32) -> Outcome {
+    let Some(rate) = rate else {
+        return (
+            Err(Reason::TooFewOperations),
+            "the period is empty, so it has no throughput".to_owned(),
+        );
+    };
     let is_met = rate >= f64::from(least) * (1.0 - TOLERANCE);
-    (Some(is_met), format!("throughput is {rate:.0}/s; the minimum is {least}/s, within 0.5%"))
+    (Ok(is_met), format!("throughput is {rate:.0}/s; the minimum is {least}/s, within 0.5%"))
 }
 
 /// Returns the outcome for the disturbance with the worst recovery.
@@ -200,16 +230,19 @@ fn recovery(disturbances: &[Disturbance], limit: Duration) -> Outcome {
     let severity =
         |it: &&Disturbance| (is_met(it) == Some(false), is_met(it).is_none(), it.recovery_ms);
     let Some(worst) = disturbances.iter().max_by_key(severity) else {
-        return (None, "no fault began, so there is no recovery".to_owned());
+        return (
+            Err(Reason::RecoveryNotMeasured),
+            "no fault began, so there is no recovery".to_owned(),
+        );
     };
     let name = &worst.name;
     let measured = match (worst.recovery_ms.map(|ms| ms as f64 / 1e3), is_met(worst)) {
         (None, _) => "recovery needs at least 100 operations before the first fault or spike, at a rate that the server sustains".to_owned(),
-        (_, None) => format!("too little time follows “{name}” to see latency back to normal; raise `duration`, or space the faults"),
+        (_, None) => format!("too little time follows “{name}” to see latency back to normal"),
         (Some(time), _) if worst.recovered => format!("latency was back to normal {time}s after “{name}”; the limit is {limit:?}"),
         (Some(time), _) => format!("latency was still not back to normal {time}s after “{name}”; the limit is {limit:?}"),
     };
-    (is_met(worst), measured)
+    (is_met(worst).ok_or(Reason::RecoveryNotMeasured), measured)
 }
 
 impl FromStr for Threshold {
@@ -226,19 +259,24 @@ impl FromStr for Threshold {
 mod tests {
     use std::iter::repeat_n;
 
-    use Verdict::{Invalid, Unknown, Valid};
+    use Reason::{LateGenerator, TooFewOperations};
     use results::Latencies;
     use results::bench::{Interval, Troubles};
 
     use super::*;
 
-    fn verdict(threshold: &str, counts: [usize; 3]) -> Verdict {
-        threshold.parse::<Threshold>().unwrap().check(&second(counts)).verdict
+    fn is_met(threshold: &str, recording: &Recording) -> Result<bool, Reason> {
+        let checked = threshold.parse::<Threshold>().unwrap().check(recording);
+        checked.map(|it| it.is_met).map_err(|it| it.reason)
+    }
+
+    fn latencies(fast: usize, slow: usize) -> Latencies {
+        repeat_n(1_000_000, fast).chain(repeat_n(50_000_000, slow)).collect()
     }
 
     /// Returns a second with so many operations of 1 ms, of 50 ms, and without an answer.
     fn second([fast, slow, shed]: [usize; 3]) -> Recording {
-        let all: Latencies = repeat_n(1_000_000, fast).chain(repeat_n(50_000_000, slow)).collect();
+        let all = latencies(fast, slow);
         Recording {
             duration: Duration::from_secs(1),
             completed: all.count(),
@@ -253,35 +291,65 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_that_only_late_sending_has_missed_is_unknown() {
-        let verdict = |late| {
+    fn a_limit_that_only_the_generator_has_missed_is_unknown() {
+        let with_delayed = |threshold, delayed: usize| {
             let mut recording = second([900, 100, 0]);
-            recording.service_times = repeat_n(1_000_000, 1000).collect();
-            recording.troubles.late = late;
-            "p99=20ms".parse::<Threshold>().unwrap().check(&recording).verdict
+            recording.undelayed[0] = latencies(900 + delayed, 100 - delayed);
+            recording.generator_delay = Duration::from_millis(delayed as u64);
+            is_met(threshold, &recording)
         };
-        assert_eq!([0, 50, 95].map(verdict), [Invalid, Invalid, Unknown]);
+        for threshold in ["p99=20ms", "throughput=1100"] {
+            assert_eq!(
+                [0, 50, 95].map(|it| with_delayed(threshold, it)),
+                [Ok(false), Ok(false), Err(LateGenerator)]
+            );
+        }
+    }
+
+    #[test]
+    fn a_delayed_generator_excuses_shed_operations_but_no_failed_ones() {
+        let mut recording =
+            Recording { generator_delay: Duration::from_millis(200), ..second([90, 0, 10]) };
+        assert_eq!(is_met("errors=1%", &recording), Err(LateGenerator));
+        recording.troubles = Troubles { failed: 10, ..Troubles::default() };
+        assert_eq!(is_met("errors=1%", &recording), Ok(false));
     }
 
     #[test]
     fn an_operation_without_an_answer_is_slower_than_any_limit() {
-        assert_eq!(verdict("p99=20ms", [990, 5, 5]), Valid);
-        assert_eq!(verdict("p99=20ms", [989, 5, 6]), Invalid);
-        assert_eq!(verdict("p99=1h", [989, 0, 11]), Invalid);
-        assert_eq!(verdict("max=1h", [999, 0, 1]), Invalid);
+        assert_eq!(is_met("p99=20ms", &second([990, 5, 5])), Ok(true));
+        assert_eq!(is_met("p99=20ms", &second([989, 5, 6])), Ok(false));
+        assert_eq!(is_met("p99=1h", &second([989, 0, 11])), Ok(false));
+        assert_eq!(is_met("max=1h", &second([999, 0, 1])), Ok(false));
     }
 
     #[test]
     fn too_few_samples_meet_no_limit_but_can_miss_one() {
-        assert_eq!(verdict("p99=20ms", [999, 0, 0]), Unknown);
-        assert_eq!(verdict("p99=20ms", [90, 10, 0]), Unknown);
-        assert_eq!(verdict("p99=20ms", [89, 11, 0]), Invalid);
-        assert_eq!(verdict("max=20ms", [0; 3]), Unknown);
+        assert_eq!(is_met("p99=20ms", &second([999, 0, 0])), Err(TooFewOperations));
+        assert_eq!(is_met("p99=20ms", &second([90, 10, 0])), Err(TooFewOperations));
+        assert_eq!(is_met("p99=20ms", &second([89, 11, 0])), Ok(false));
+        assert_eq!(is_met("max=20ms", &second([0; 3])), Err(TooFewOperations));
     }
 
     #[test]
     fn errors_and_throughput_are_met_up_to_their_limits() {
-        assert_eq!([1, 2].map(|shed| verdict("errors=1%", [99, 0, shed])), [Valid, Invalid]);
-        assert_eq!([100, 99].map(|ok| verdict("throughput=100", [ok, 0, 9])), [Valid, Invalid]);
+        assert_eq!(
+            [1, 2].map(|shed| is_met("errors=1%", &second([99, 0, shed]))),
+            [Ok(true), Ok(false)]
+        );
+        assert_eq!(
+            [100, 99].map(|ok| is_met("throughput=100", &second([ok, 0, 9]))),
+            [Ok(true), Ok(false)]
+        );
+    }
+
+    #[test]
+    fn throughput_does_not_depend_on_how_many_operations_chance_has_scheduled() {
+        let at_100 = |threshold, counts| {
+            is_met(threshold, &Recording { asked_per_second: Some(100), ..second(counts) })
+        };
+        assert_eq!(at_100("throughput=98", [85, 0, 0]), Ok(true));
+        assert_eq!(at_100("throughput=98", [105, 0, 10]), Ok(false));
+        assert_eq!(at_100("throughput=105", [115, 0, 0]), Ok(false));
     }
 }

@@ -1,9 +1,9 @@
-//! What Passed needs besides the thresholds: operations succeeded, every node got its share, and a spike overloaded the
-//! server. Whatever is missing makes the verdict unknown. A node that a spike has put out of service fails.
+//! What a benchmark needs besides its thresholds: operations succeeded outside the faults, the asked load was applied,
+//! every node got its share, and a spike overloaded the server.
 //!
 //! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.
 
-use checker::Verdict;
+use checker::{Reason, Undecided};
 use results::bench::{Check, NodeShare, Period, Recording, Step};
 
 use crate::plan::bench::{Benchmark, Spike, Threshold};
@@ -17,73 +17,126 @@ const SHARE_AFTER_SPIKE_MIN: f64 = 0.25;
 /// A smaller share of operations is left to chance, because connections take turns.
 const OPERATIONS_MIN: f64 = 10.0;
 
-/// Returns a check for each thing that a step lacks.
-pub(super) fn missing_evidence(benchmark: &Benchmark, recording: &Recording) -> Vec<Check> {
+/// A failed check, or a gap.
+type Problem = Result<Check, Undecided>;
+
+/// Returns what a step has failed or lacks, apart from its thresholds.
+pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Problem> {
     let step = Step::of(recording);
-    let check = |verdict, gap| Check { verdict, summary: format!("At {}: {gap}.", step.name()) };
-    let mut gaps = Vec::new();
-    let mut checks = Vec::new();
+    let shares =
+        recording.nodes.iter().filter_map(|it| uneven_share(benchmark, recording, &step, it));
+    let gaps = [
+        unexplained_failures(benchmark, recording),
+        missing_load(benchmark, recording, &step),
+        missing_overload(&step),
+    ];
+    let problems = gaps.into_iter().flatten().map(Err).chain(shares).map(|problem| match problem {
+        Ok(check) => Ok(Check::failed(format!("At {}: {}.", step.name(), check.summary))),
+        Err(gap) => Err(gap.preceded_by(&format!("at {}: ", step.name()))),
+    });
+    missed_default(benchmark, recording).into_iter().chain(problems).collect()
+}
+
+fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
+    benchmark.thresholds.iter().any(|it| it.limits_errors(period))
+}
+
+/// Applies the default limit for `errors`. Reports mention it only if it is not met.
+fn missed_default(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
+    if benchmark.has_periods() || limits_errors(benchmark, Period::Before) || recording.due() == 0 {
+        return None;
+    }
+    let checked = Threshold::DEFAULT_ERRORS.check(recording);
+    let hint = " That is the default; `--thresholds errors=5%` sets another.";
+    checked.map(|it| (!it.is_met).then(|| Check::failed(it.summary + hint))).transpose()
+}
+
+/// Reports the failures that neither a fault nor a threshold accounts for.
+fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
     if recording.service_times.count() == 0 {
-        gaps.push("no operation was answered".to_owned());
+        return Some(Reason::NothingSucceeded.because("no operation was answered"));
     }
-    let thresholds = &benchmark.thresholds;
-    let missing = step.troubles.missing;
-    if missing * 100 > step.due
-        && !thresholds.is_empty()
-        && !thresholds.iter().any(Threshold::limits_errors)
-    {
-        gaps.push(format!(
-            "{missing} reads found no record; a limit for `errors` would accept that"
-        ));
+    let timeline = recording.timeline.as_ref()?;
+    let is_limited = |period| limits_errors(benchmark, period);
+    let must_recover = benchmark.thresholds.iter().any(Threshold::limits_recovery);
+    let missing = recording.troubles.missing;
+    let what = if timeline.fails_before() && !is_limited(Period::Before) {
+        "over 1% of the operations failed or were shed before the first fault or spike".to_owned()
+    } else if timeline.fails_at_end() && !is_limited(Period::After) && !must_recover {
+        "over 1% of the operations still failed or were shed at the end, after the last fault"
+            .to_owned()
+    } else if missing * 100 > recording.due() && !is_limited(Period::During) {
+        format!("{missing} reads found no record")
+    } else {
+        return None;
+    };
+    let error =
+        recording.troubles.first_error.as_ref().map(|it| format!(" (the first error: {it})"));
+    Some(Reason::FailedOperations.because(what + &error.unwrap_or_default()))
+}
+
+/// Reports that the server did not get or did not handle the asked rate.
+fn missing_load(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Option<Undecided> {
+    if !recording.has_kept_time() {
+        let percent = step.generator_delayed * 100.0;
+        return Some(Reason::LateGenerator.because(format!(
+            "the generator was behind its schedule for {percent:.0}% of the time"
+        )));
     }
+    let growth = recording.lag().filter(|_| {
+        step.saturated && !benchmark.thresholds.iter().any(Threshold::limits_throughput)
+    })?;
+    let is_own = step.is_generator_busy() || recording.generator_delay >= growth;
+    let reason = if is_own { Reason::LateGenerator } else { Reason::RateNotReached };
+    Some(reason.because(format!(
+        "the rate was not reached, and the wait of operations grew by {growth:.1?}"
+    )))
+}
+
+fn missing_overload(step: &Step) -> Option<Undecided> {
+    let spike = step.disturbances.iter().find(|it| it.is_spike)?;
+    if step.is_generator_busy() {
+        return Some(Reason::LateGenerator.because("the spike overloaded the generator"));
+    }
+    (!spike.saturated).then(|| {
+        Reason::NoOverload.because("the server kept up with the spike, so no overload was tested")
+    })
+}
+
+/// Reports a `node` that answered too little. One that a spike has put out of service fails.
+fn uneven_share(
+    benchmark: &Benchmark,
+    recording: &Recording,
+    step: &Step,
+    node: &NodeShare,
+) -> Option<Problem> {
+    let (nodes, name) = (&recording.nodes, &node.name);
     let is_paced = step.asked_per_second.is_some() && !step.saturated;
     let least = if is_paced { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
-    let nodes = &recording.nodes;
-    for node in nodes.iter().filter(|_| nodes.len() > 1) {
-        let name = &node.name;
-        if node.was_unreachable {
-            gaps.push(format!(
-                "{name} took no requests for a while, so the figures are those of the other nodes"
-            ));
-        } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, least) {
-            gaps.push(format!(
-                "{name} {shortfall}, so the figures hide it; if it is only slow, add connections"
-            ));
-        } else if benchmark.suite.faults.is_empty() {
-            let shortfall = shortfall(nodes, node, Period::After, SHARE_AFTER_SPIKE_MIN);
-            checks.extend(shortfall.map(|it| {
-                check(Verdict::Invalid, format!("{name} has not recovered from the spike: it {it}"))
-            }));
-        } else if !may_lose_members(benchmark) {
-            let shortfall = shortfall(nodes, node, Period::After, SHARE_AT_SATURATION_MIN);
-            gaps.extend(
-                shortfall
-                    .map(|it| format!("after the faults, {name} {it}, so the figures hide it")),
-            );
-        }
-    }
-    for spike in step.disturbances.iter().filter(|it| it.is_spike) {
-        if step.is_generator_busy() {
-            gaps.push(
-                "the spike overloaded the generator; lower its rate, or raise `pipeline`"
-                    .to_owned(),
-            );
-        } else if !spike.saturated {
-            gaps.push(
-                "the server kept up with the spike, so no overload was tested; raise its rate"
-                    .to_owned(),
-            );
-        }
-    }
-    checks.extend(gaps.into_iter().map(|gap| check(Verdict::Unknown, gap)));
-    checks
+    let detail = if nodes.len() == 1 {
+        return None;
+    } else if node.was_unreachable {
+        format!("{name} took no requests for a while, so the figures are those of the other nodes")
+    } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, least) {
+        format!("{name} {shortfall}, so the figures hide it")
+    } else if benchmark.suite.faults.is_empty() {
+        let shortfall = shortfall(nodes, node, Period::After, SHARE_AFTER_SPIKE_MIN)?;
+        return Some(Ok(Check::failed(format!(
+            "{name} has not recovered from the spike: it {shortfall}"
+        ))));
+    } else {
+        let shortfall = shortfall(nodes, node, Period::After, SHARE_AT_SATURATION_MIN);
+        let shortfall = shortfall.filter(|_| !may_lose_members(benchmark))?;
+        format!("after the faults, {name} {shortfall}, so the figures hide it")
+    };
+    Some(Err(Reason::UnderusedNode.because(detail).on(name)))
 }
 
 fn may_lose_members(benchmark: &Benchmark) -> bool {
     benchmark.suite.faults.iter().any(|it| it.has(Tag::ChangesMembers))
 }
 
-/// Returns what the figures of a step do not cover, although that may be intended.
+/// Returns what the settings of a benchmark leave out of the figures of a step.
 pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<String> {
     let gaps = recording.nodes.iter().filter_map(|node| {
         let name = &node.name;
@@ -93,15 +146,10 @@ pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<S
         let shortfall = shortfall(&recording.nodes, node, Period::After, SHARE_AT_SATURATION_MIN)?;
         may_lose_members(benchmark).then(|| format!("{name} after the faults, when it {shortfall}"))
     });
-    let is_limited =
-        benchmark.has_periods() || benchmark.thresholds.iter().any(Threshold::limits_errors);
-    let failures = (recording.troubles.failed * 100 > recording.due() && !is_limited).then(|| {
-        format!("over 1% of the operations at {}, which failed", Step::of(recording).name())
-    });
     let in_flight = benchmark.connections * benchmark.pipeline;
     let queues = (benchmark.spike.is_some() && in_flight < Spike::CONNECTIONS)
         .then(|| format!("the server's own queues, because at most {in_flight} requests of the spike reached it at once"));
-    gaps.chain(failures).chain(queues).collect()
+    gaps.chain(queues).collect()
 }
 
 /// Describes what `node` has answered in a period, if that is below the `least` part of its share.

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, Phase, RunNote as _};
-use checker::{Budget, Checker as _, Event, History, Kind, Reason, Verdict};
+use checker::{Budget, Checker as _, Event, Gap, History, Kind, Reason, Undecided};
 use results::RunDirectory;
 use results::batch::Scope;
 use results::bench::Check;
@@ -127,21 +127,23 @@ impl FaultRun<'_> {
         drop(leader_watch);
         conductor.stop(scrapers).await?;
         let history = read_history(&directory.history())?;
-        conclusion.checks.extend(failed_checks(plan, &history));
-        conclusion.not_checked.extend(Scope::gaps_in(&history));
+        conclusion.extend(problems(plan, &history));
+        conclusion.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope));
         Ok(conclusion)
     }
 }
 
-/// Returns the crashes and other violations in the history of the faults, and the evidence that it lacks.
-fn failed_checks(plan: &Plan, history: &History) -> Vec<Check> {
+/// Returns the crashes and other violations in the history of the faults, and its gaps, also the waived ones.
+fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
     let mut findings = judge_run(plan, history, &Budget::default());
-    findings.retain(|it| !it.reasons().contains(&Reason::NoWorkload));
     findings.push(fault_checker(plan).check(history));
-    let failed = findings.into_iter().filter(|it| it.verdict() != Verdict::Valid);
-    let failed = failed.map(|it| Check {
-        verdict: it.verdict(),
-        summary: format!("{}: {}.", it.checker, it.summary_with_reasons()),
-    });
-    failed.collect()
+    let mut problems = Vec::new();
+    for finding in findings {
+        if !finding.anomalies.is_empty() {
+            problems.push(Ok(Check::failed(format!("{}: {}.", finding.checker, finding.summary))));
+        }
+        let gaps = finding.undecided.into_iter().chain(finding.waived.into_iter().map(|it| it.gap));
+        problems.extend(gaps.filter(|it| it.reason != Reason::NoWorkload).map(Err));
+    }
+    problems
 }

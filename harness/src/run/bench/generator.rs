@@ -22,7 +22,7 @@ use crate::plan::seed::Seed;
 use crate::run::clients::precise_timer::PreciseTimer;
 
 /// How often requests are checked for their timeout.
-const TICK: Duration = Duration::from_millis(10);
+pub(super) const TICK: Duration = Duration::from_millis(10);
 
 pub(super) struct Generator {
     connections: Vec<Connection>,

@@ -7,7 +7,9 @@
 //! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the processor time
 //! of that thread tells whether it was the bottleneck.
 
+mod conclusion;
 mod connection;
+mod delays;
 mod evidence;
 mod faults;
 mod generator;
@@ -16,7 +18,7 @@ mod periods;
 mod queue_growth;
 mod servers;
 #[cfg(test)]
-mod simulation_tests;
+mod simulation;
 mod stalls;
 mod step;
 
@@ -25,7 +27,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use checker::Verdict;
+use checker::{Gap, Reason, Undecided};
 use itertools::Itertools as _;
 use results::RunDirectory;
 use results::bench::{Check, NodeShare, Recording, Step};
@@ -33,6 +35,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
+pub(crate) use self::conclusion::Conclusion;
 use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;
@@ -64,13 +67,6 @@ pub(crate) struct Session {
     pub(crate) report: fn(&str),
     /// Gets each step when it has ended, so that a signal or a failure loses none.
     pub(crate) steps: Sender<Recording>,
-}
-
-/// What the steps of a complete benchmark show.
-pub(crate) struct Conclusion {
-    /// The checks of the thresholds, and those of anything else that has failed or lacks evidence.
-    pub(crate) checks: Vec<Check>,
-    pub(crate) not_checked: Vec<String>,
 }
 
 /// What the steps of a benchmark share.
@@ -109,24 +105,19 @@ impl Session {
             return Box::pin(run.measure(cluster, self, servers)).await;
         }
         let mut conclusion = cluster.supervising(self.on_servers(servers)).await??;
-        let mut fail = |verdict, summary| conclusion.checks.push(Check { verdict, summary });
         for (name, node) in cluster.nodes() {
             // No fault explains it, and the figures include the outage.
             if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
-                fail(
-                    Verdict::Unknown,
-                    format!("Node {name} {} and was restarted (`may-exit`).", exit.status),
-                );
+                let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
+                conclusion.add(Err(Reason::NodeRestarted.because(detail).on(name)));
             }
         }
+        let mut fail = |summary| conclusion.checks.push(Check::failed(summary));
         for crash in cluster.crashes()? {
-            fail(
-                Verdict::Invalid,
-                format!("Node {} exited unexpectedly: {}.", crash.node, crash.status),
-            );
+            fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
         }
         if let Some(line) = search_logs(&cluster, directory, &mut |_| Ok(()))?.first() {
-            fail(Verdict::Invalid, format!("A line of a log matches `fail-on-log`: {line}"));
+            fail(format!("A line of a log matches `fail-on-log`: {line}"));
         }
         cluster.stop().await?;
         Ok(conclusion)
@@ -157,15 +148,20 @@ impl Session {
             ensure!(has_started, "the benchmark was interrupted");
             load.faults = Some(events);
         }
-        let mut judged = Vec::new();
+        let (mut judged, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
             judged.push(match pace {
                 Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
                 Pace::ClosedLoop => self.step(&mut load, None).await?,
-                Pace::Ramp => self.ramp(&mut load).await?,
+                Pace::Ramp => {
+                    let (highest, beyond) = self.ramp(&mut load).await?;
+                    let beyond = beyond.filter(|it| self.is_limited_by_generator(it));
+                    generator_limit = beyond.and_then(|it| it.asked_per_second);
+                    highest
+                }
             });
         }
-        Ok(Conclusion { checks: self.checks(&judged), not_checked: self.not_checked(&judged) })
+        Ok(self.conclude(&judged, generator_limit))
     }
 
     /// Connects to the servers, and writes the records.
@@ -199,7 +195,9 @@ impl Session {
                 .await?;
         }
         let mut recording = measurement.finish(Instant::now());
-        let is_missed = self.checks_of_step(&recording).any(|it| it.verdict == Verdict::Invalid);
+        let is_missed = self
+            .checks_of_step(&recording)
+            .any(|it| it.map_or_else(|gap| gap.reason == Reason::LateGenerator, |it| !it.is_met));
         recording.missed_threshold = is_missed;
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
         let step = Step::of(&recording);
@@ -216,36 +214,57 @@ impl Session {
         PROBING_MAX.min(self.benchmark.timeout * PROBING_TIMEOUTS)
     }
 
-    /// Returns a step at the highest rate that was sustained within the thresholds, or else at the lowest tried.
-    async fn ramp(&self, load: &mut Load) -> Result<Recording> {
+    /// Returns a step at the highest rate that was sustained within the thresholds, or else at the lowest tried,
+    /// and a step at the next higher rate.
+    async fn ramp(&self, load: &mut Load) -> Result<(Recording, Option<Recording>)> {
         let mut ramp = Ramp::default();
         let mut last_steps = BTreeMap::new();
         while let Some(rate) = ramp.rate() {
             let recording = self.step(load, Some(rate)).await?;
-            ramp.advance(Step::of(&recording).is_sustained());
+            ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
             last_steps.insert(rate, recording);
         }
         // The last step at a rate agrees with the majority.
         let rate = ramp.highest_passed().or(ramp.lowest_failed());
-        Ok(rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate"))
+        let highest = rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate");
+        Ok((highest, ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
     }
 
-    fn checks_of_step(&self, step: &Recording) -> impl Iterator<Item = Check> {
+    /// Whether a step may have been too much only for the generator.
+    fn is_limited_by_generator(&self, step: &Recording) -> bool {
+        let mut results =
+            self.checks_of_step(step).chain(evidence::problems(&self.benchmark, step));
+        Step::of(step).is_generator_busy()
+            || results.any(|it| it.is_err_and(|gap| gap.reason == Reason::LateGenerator))
+    }
+
+    fn checks_of_step(&self, step: &Recording) -> impl Iterator<Item = Result<Check, Undecided>> {
         self.benchmark.thresholds.iter().filter(|it| it.is_for_each_step()).map(|it| it.check(step))
     }
 
-    fn checks(&self, steps: &[Recording]) -> Vec<Check> {
-        let mut checks: Vec<Check> =
-            steps.iter().flat_map(|step| self.checks_of_step(step)).collect();
-        let fastest = steps.iter().max_by_key(|step| Step::of(step).ok_per_second as u64);
+    /// Checks the `steps` that count. `generator_limit` is the rate at which the generator has ended a ramp.
+    fn conclude(&self, steps: &[Recording], generator_limit: Option<u32>) -> Conclusion {
+        let mut conclusion = Conclusion::default();
+        conclusion.extend(steps.iter().flat_map(|step| self.checks_of_step(step)));
+        let fastest = steps.iter().max_by_key(|step| Step::of(step).throughput() as u64);
         let fastest = fastest.expect("a benchmark has a rate");
         let others = self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
-        checks.extend(others.map(|threshold| threshold.check(fastest)));
-        checks.extend(steps.iter().flat_map(|it| evidence::missing_evidence(&self.benchmark, it)));
-        checks
+        conclusion.extend(others.map(|threshold| {
+            match (threshold.check(fastest), generator_limit) {
+                (Ok(Check { is_met: false, summary }), Some(rate)) => Reason::LateGenerator
+                    .unknown(format!(
+                        "the generator fell behind at {rate}/s, which ended the ramp. {}",
+                        summary.trim_end_matches('.')
+                    )),
+                (checked, _) => checked,
+            }
+        }));
+        conclusion.extend(steps.iter().flat_map(|it| evidence::problems(&self.benchmark, it)));
+        conclusion.gaps.extend(self.not_checked(steps).map(Gap::scope));
+        conclusion
     }
 
-    fn not_checked(&self, steps: &[Recording]) -> Vec<String> {
+    fn not_checked(&self, steps: &[Recording]) -> impl Iterator<Item = String> {
         let reads = [Kind::Read, Kind::Scan, Kind::ReadModifyWrite, Kind::CompareAndSet];
         let has_reads = reads.into_iter().any(|it| self.benchmark.mix.has(it));
         let unread = (!has_reads)
@@ -255,6 +274,5 @@ impl Session {
             .flat_map(|it| evidence::not_checked(&self.benchmark, it))
             .unique()
             .chain(unread)
-            .collect()
     }
 }

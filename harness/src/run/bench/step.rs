@@ -20,13 +20,14 @@ use workloads::bench::{BenchProtocol, Kind, Operations, Response};
 
 use super::Session;
 use super::connection::{Demand, InFlight};
+use super::delays::Delays;
 use super::faults::FaultEvent;
 use super::periods::Periods;
 use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::plan::bench::{Benchmark, Intervals};
 use crate::plan::suite::Rate;
-use crate::run::clients::arrivals::{LATE, Times};
+use crate::run::clients::arrivals::Times;
 
 /// A step has intervals of about a second, but no more than so many.
 const INTERVALS_MAX: u64 = 60;
@@ -50,6 +51,7 @@ pub(super) struct Measurement<'s> {
     /// When each node last answered, and how many operations all had answered by then.
     last_answers: Vec<(Instant, u64)>,
     queue: QueueGrowth,
+    delays: Delays,
     periods: Option<Periods>,
 }
 
@@ -88,9 +90,17 @@ impl<'s> Measurement<'s> {
             stalls: Stalls::new(start),
             last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
+            delays: Delays::new(
+                start,
+                start + warm_up..start + warm_up + duration,
+                session.benchmark.timeout,
+            ),
             periods: with_periods.map(|rate| Periods::new(session, rate, start + warm_up, faults)),
             recording: Recording {
                 asked_per_second: rate,
+                spike_operations: spike
+                    .zip(rate)
+                    .map_or(0.0, |(spike, rate)| spike.extra_operations(rate)),
                 duration,
                 kinds,
                 intervals,
@@ -109,6 +119,7 @@ impl<'s> Measurement<'s> {
 
     /// Returns the recording. Operations that still wait for an estimate get a lower bound.
     pub(super) fn finish(mut self, now: Instant) -> Recording {
+        self.recording.generator_delay = self.delays.total;
         self.recording.estimates = self.stalls.finish(now);
         self.follow_periods(now);
         // A closed loop has no queue.
@@ -178,7 +189,8 @@ impl Demand for Measurement<'_> {
         } else {
             (now < self.measured.end).then_some(now)?
         };
-        let is_late = now > due.max(free_since) + LATE && self.measured.contains(&due);
+        let is_late =
+            self.delays.note_action(due.max(free_since), now) && self.measured.contains(&due);
         self.recording.troubles.late += u64::from(is_late);
         let mut operation = self.operations.draw();
         if matches!(self.session.benchmark.protocol, BenchProtocol::Siblings(_)) {
@@ -208,7 +220,9 @@ impl Demand for Measurement<'_> {
         let latency = now - flight.due;
         let period = self.add_to_period(flight.due, Outcome::Answered(latency), now);
         self.queue.record(flight.operation.kind, flight.due - self.measured.start, latency);
-        let Recording { nodes, intervals, service_times, .. } = &mut self.recording;
+        let Recording { nodes, intervals, service_times, undelayed, .. } = &mut self.recording;
+        let delay = self.delays.since(flight.due, now);
+        undelayed[period as usize].record(latency.saturating_sub(delay).as_nanos() as u64);
         nodes[flight.node].answered[period as usize] += 1;
         intervals[interval].latencies[flight.operation.kind as usize]
             .record(latency.as_nanos() as u64);
@@ -230,6 +244,7 @@ impl Demand for Measurement<'_> {
     }
 
     fn tick(&mut self, now: Instant) {
+        self.delays.note_tick(now);
         self.shed(now);
         self.follow_periods(now);
         let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;

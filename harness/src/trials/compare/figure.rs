@@ -5,7 +5,7 @@ use std::fmt;
 
 use checker::notes::Phase;
 use results::bench::Step;
-use results::{Counts, FunctionSummary, Percentile, Summary, WorkloadSummary};
+use results::{Counts, Percentile, Quantiles, Summary, WorkloadSummary};
 
 /// Reads of replicas after the clients have stopped, which are no load.
 const FINAL_READ: &str = "read-replica";
@@ -55,8 +55,15 @@ impl fmt::Display for Quantity {
     }
 }
 
+/// Whether figures include the times in which the load generator was behind its schedule.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Delays {
+    Included,
+    Removed,
+}
+
 /// Returns the figures of a run. Percentiles for which it has too few operations are left out.
-pub(crate) fn figures(summary: &Summary) -> BTreeMap<Figure, f64> {
+pub(super) fn figures(summary: &Summary, delays: Delays) -> BTreeMap<Figure, f64> {
     let mut figures = BTreeMap::new();
     let seconds = working_seconds(summary);
     for (workload, it) in &summary.workloads {
@@ -70,8 +77,11 @@ pub(crate) fn figures(summary: &Summary) -> BTreeMap<Figure, f64> {
         };
         add(workload, Quantity::Throughput, ok / seconds);
         add(workload, Quantity::Answered, ok * 100.0 / all as f64);
+        let is_late = delays == Delays::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
         for (name, function) in functions() {
-            for (quantity, value) in percentiles(function) {
+            for (quantity, value) in
+                percentiles(function.service_us.filter(|_| is_late).or(function.latency_us))
+            {
                 add(&format!("{workload}.{name}"), quantity, value as f64);
             }
         }
@@ -80,20 +90,31 @@ pub(crate) fn figures(summary: &Summary) -> BTreeMap<Figure, f64> {
 }
 
 /// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
-pub(crate) fn of_steps(steps: &[Step]) -> BTreeMap<Figure, f64> {
-    let highest = Step::sustained(steps).map(|step| step.ok_per_second).fold(NONE, f64::max);
+pub(super) fn of_steps(steps: &[Step], delays: Delays) -> BTreeMap<Figure, f64> {
+    let throughput = |step: &Step| match delays {
+        Delays::Included => step.throughput().max(NONE),
+        Delays::Removed => step.undelayed_throughput(step.throughput()).max(NONE),
+    };
+    let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
     // Without a step that was too much, the highest rate is only what was asked for.
     let highest = Some(highest).filter(|_| !steps.iter().all(Step::is_sustained));
     let mut figures = vec![("highest sustained".to_owned(), Quantity::Throughput, highest)];
     for step in steps {
-        figures.push((step.name(), Quantity::Throughput, Some(step.ok_per_second.max(NONE))));
+        figures.push((step.name(), Quantity::Throughput, Some(throughput(step))));
         let answered = (step.latency_us.count as f64).max(NONE) * 100.0 / step.due.max(1) as f64;
         figures.push((step.name(), Quantity::Answered, Some(answered)));
         for (kind, latency) in &step.operations {
-            let percentiles = [(Quantity::Median, latency.p50), (Quantity::P99, latency.p99)];
-            let of = || format!("{} {kind}", step.name());
-            figures
-                .extend(percentiles.map(|(quantity, us)| (of(), quantity, us.map(|it| it as f64))));
+            for (quantity, percentile) in
+                [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)]
+            {
+                let share =
+                    if delays == Delays::Removed { step.undelayed_share(percentile) } else { 1.0 };
+                figures.push((
+                    format!("{} {kind}", step.name()),
+                    quantity,
+                    latency.at(percentile).map(|us| us as f64 * share),
+                ));
+            }
         }
     }
     figures
@@ -107,8 +128,8 @@ pub(crate) fn is_open_loop(workload: &WorkloadSummary) -> bool {
     workload.functions.values().any(|function| function.service_us.is_some())
 }
 
-fn percentiles(function: &FunctionSummary) -> Vec<(Quantity, u64)> {
-    let Some(latency) = function.latency_us else { return Vec::new() };
+fn percentiles(latency: Option<Quantiles>) -> Vec<(Quantity, u64)> {
+    let Some(latency) = latency else { return Vec::new() };
     let percentiles = [
         (Quantity::Median, latency.p50, Percentile::P50),
         (Quantity::P99, latency.p99, Percentile::P99),

@@ -1,17 +1,19 @@
 //! Compares two sides, each with some runs: how often each breaks its promises, and which is faster.
 //!
 //! ```text
-//! run directories -> Side -> Comparison -> text, exit code
+//! run directories -> Side -> Comparison -> Ruling -> text, exit code
 //! ```
 //!
 //! A difference is reported only if chance alone would hardly produce it. All intervals of a comparison together hold
 //! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a promise is broken is
 //! compared with Fisher's exact test, with the same correction.
 
+pub(crate) mod conditions;
 mod figure;
 pub(crate) mod gate;
 mod pages;
 mod ratio;
+mod ruling;
 mod side;
 mod turns;
 
@@ -19,21 +21,20 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
+use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
+pub(crate) use self::conditions::{Conditions, flatten};
 pub(crate) use self::figure::{Figure, Quantity};
 pub(crate) use self::ratio::FEWEST_RUNS;
 pub use self::ratio::Ratio;
-pub(crate) use self::side::{PropertyName, Run, Side, read_benchmarks};
+pub(crate) use self::side::{PropertyName, Round, Run, Side, read_rounds};
 pub(crate) use self::turns::Turns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
 const CHANCE: f64 = 0.05;
 /// A promise that looks broken more often is worth more runs if this is the probability of chance, or less.
 const SUSPICIOUS: f64 = 0.2;
-/// So is a latency, or a rate, whose ratio is beyond these.
-const LATENCY_RATIO_MAX: f64 = 3.0;
-const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
 
 /// How two sides differ in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,8 +75,10 @@ pub(crate) struct FigureChange {
 pub(crate) struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
-    /// The number of runs of the second side whose verdict is unknown.
-    pub(crate) unknown_runs: usize,
+    /// What makes the sides incomparable, or their runs unknown.
+    pub(crate) gaps: Vec<Undecided>,
+    /// The gaps that the runs' own waivers have accepted.
+    waived: Vec<Waived>,
     /// Whether latencies were left out, because only one side measured them from when operations were due.
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
@@ -84,16 +87,6 @@ pub(crate) struct Comparison {
     pub(crate) figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_figures: BTreeSet<Figure>,
-}
-
-impl FigureChange {
-    /// Whether the runs are too few, or the estimate is so bad that a wide interval must not pass for no difference.
-    fn may_be_much_worse(&self) -> bool {
-        let is_latency = self.figure.quantity.is_latency();
-        self.ratio.is_none_or(|it| {
-            if is_latency { it.value > LATENCY_RATIO_MAX } else { it.value < RATE_RATIO_MIN }
-        })
-    }
 }
 
 impl Comparison {
@@ -115,14 +108,7 @@ impl Comparison {
         let pairs = pair(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let mut comparison = Comparison::of(&before, &after, pairs);
-        for figure in comparison
-            .figures
-            .iter_mut()
-            .filter(|it| it.change == Change::None && it.may_be_much_worse())
-        {
-            figure.change = Change::Unclear;
-        }
+        let comparison = Comparison::checked(&before, &after, pairs);
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
@@ -181,7 +167,8 @@ impl Comparison {
         let (promises, figures) = (promises.collect(), figures.collect());
         Comparison {
             runs,
-            unknown_runs,
+            gaps: Vec::new(),
+            waived: Vec::new(),
             lacks_latencies,
             unmatched_cells: 0,
             promises,
@@ -190,21 +177,10 @@ impl Comparison {
         }
     }
 
-    /// Whether half or more of the second side's runs are unknown.
-    pub(crate) fn lacks_verdicts(&self) -> bool {
-        self.unknown_runs > 0 && self.unknown_runs * 2 >= self.runs[1]
-    }
-
-    /// Whether a side has too few runs to compare its speed.
-    pub(crate) fn lacks_runs(&self) -> bool {
-        self.figures.iter().any(|it| it.ratio.is_none())
-    }
-
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Change {
         let promises = self.promises.iter().map(|it| it.change);
-        let least = if self.lacks_verdicts() { Change::Unclear } else { Change::None };
-        promises.chain(self.figures.iter().map(|it| it.change)).fold(least, Change::max)
+        promises.chain(self.figures.iter().map(|it| it.change)).fold(Change::None, Change::max)
     }
 }
 

@@ -7,10 +7,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use checker::{Reason, Undecided, Verdict};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::side::read_versioned;
-use super::{CHANCE, Change, Comparison, Figure, PropertyChange, Run, Side, change_of_promise};
+use super::{
+    CHANCE, Change, Comparison, Figure, PropertyChange, Run, Side, change_of_promise, conditions,
+};
 
 /// Whether `directory` is that of a sweep.
 pub(super) fn is_page(directory: &Path) -> bool {
@@ -35,6 +38,10 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
     }
     let mut all = Comparison::at(&means(&sides, 0), &means(&sides, 1), false, CHANCE / 2.0);
     all.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
+    all.gaps = gaps([&before, &after], &pairs, &sides);
+    let [old, new] =
+        [0, 1].map(|side| sides.iter().flat_map(|it| it[side].conditions()).collect::<Vec<_>>());
+    all.waived = conditions::waived(&old, &new);
     let chance = CHANCE / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
         all.promises.extend(promises(name, *cells, homes, chance));
@@ -45,6 +52,38 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
         }));
     }
     Ok(all)
+}
+
+/// Returns the first case of each thing that keeps the sweeps from being compared. Their violations are what is compared.
+fn gaps(
+    sweeps: [&Sweep; 2],
+    pairs: &[(String, [&Cell; 2])],
+    sides: &[[Side; 2]],
+) -> Vec<Undecided> {
+    let other_load = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
+        Some(
+            conditions::other_load(&old.conditions(), &new.conditions())?
+                .preceded_by(&format!("{name}: ")),
+        )
+    });
+    let unfinished = sweeps.into_iter().find(|it| it.missing_runs > 0);
+    let unfinished = unfinished.map(|it| {
+        Reason::TooFewRuns.because(format!("a sweep lacks {} of its runs", it.missing_runs))
+    });
+    let is_unknown = |it: &PropertyVerdict| it.verdict == Verdict::Unknown;
+    let one_sided = pairs.iter().find_map(|(name, [old, new])| {
+        let differs = |it: &&PropertyVerdict| {
+            old.properties
+                .iter()
+                .any(|old| old.name == it.name && is_unknown(old) != is_unknown(it))
+        };
+        let property = &new.properties.iter().find(differs)?.name;
+        Some(
+            Reason::Inconclusive
+                .because(format!("{name}: {property} is unknown in only one sweep")),
+        )
+    });
+    [other_load, unfinished, one_sided].into_iter().flatten().collect()
 }
 
 /// Reads the runs of a cell, with the figures of its keyspace.

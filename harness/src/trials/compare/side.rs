@@ -5,12 +5,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use checker::{Finding, Verdict};
-use results::bench::Bench;
+use results::bench::{Bench, Gate, Step};
 use results::{RunDirectory, RunInfo, Summary};
 use serde::de::DeserializeOwned;
 use walkdir::{DirEntry, WalkDir};
 
-use super::figure::{Figure, figures, is_open_loop, of_steps};
+use super::Turns;
+use super::conditions::Conditions;
+use super::figure::{Delays, Figure, figures, is_open_loop, of_steps};
+use crate::plan::Plan;
 use crate::trials::read;
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
@@ -27,6 +30,9 @@ pub(crate) struct Run {
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
     pub(crate) figures: BTreeMap<Figure, f64>,
+    /// The figures without the delays of the load generator.
+    pub(crate) undelayed: BTreeMap<Figure, f64>,
+    pub(crate) conditions: Conditions,
     /// Its workloads, and whether each was an open loop.
     pub(crate) workloads: BTreeMap<String, bool>,
 }
@@ -35,6 +41,47 @@ pub(crate) struct Run {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Side {
     pub(crate) runs: Vec<Run>,
+}
+
+/// A finished benchmark.
+pub(crate) struct Round {
+    pub(crate) directory: PathBuf,
+    pub(crate) bench: Bench,
+    /// How the gate in which it was a new round ended, if that did not pass.
+    pub(crate) failed_gate: Option<String>,
+}
+
+impl Round {
+    fn read(directory: PathBuf) -> Result<Round> {
+        let bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
+        let file =
+            Turns::home_of_new(&directory).map(|it| it.join(Gate::FILE)).filter(|it| it.is_file());
+        let gate: Option<Gate> = file.map(|it| read_versioned(&it, Gate::FORMAT)).transpose()?;
+        let failed_gate = gate.and_then(|gate| {
+            let ending = match gate.ruling.verdict() {
+                Verdict::Valid => return None,
+                Verdict::Invalid => "failed",
+                Verdict::Unknown if gate.run.interrupted => "did not finish",
+                Verdict::Unknown => "was unknown",
+            };
+            Some(format!("the gate against {} {ending}", gate.baseline?))
+        });
+        Ok(Round { directory, bench, failed_gate })
+    }
+
+    fn conditions(&self) -> Conditions {
+        let mut conditions = Conditions::of_bench(&self.bench);
+        conditions.failure = conditions.failure.or_else(|| self.failed_gate.clone());
+        conditions
+    }
+
+    /// Returns the conditions of the `rounds` of a gate.
+    pub(crate) fn gated(rounds: &[Round]) -> Vec<Conditions> {
+        rounds
+            .iter()
+            .map(|it| it.conditions().with_rates(it.bench.steps.iter().map(Step::name)))
+            .collect()
+    }
 }
 
 impl Side {
@@ -62,6 +109,21 @@ impl Side {
         Ok(Side { runs })
     }
 
+    pub(super) fn conditions(&self) -> Vec<Conditions> {
+        self.runs.iter().map(|run| run.conditions.clone()).collect()
+    }
+
+    /// Returns this side without the delays of the load generator.
+    pub(super) fn undelayed(&self) -> Side {
+        Side {
+            runs: self
+                .runs
+                .iter()
+                .map(|run| Run { figures: run.undelayed.clone(), ..run.clone() })
+                .collect(),
+        }
+    }
+
     /// Returns the names of all workloads.
     pub(super) fn workloads(&self) -> BTreeSet<&str> {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
@@ -78,23 +140,20 @@ impl Side {
     }
 }
 
-/// Reads the finished benchmarks at `path` and below it, with their directories, in the order of these.
-pub(crate) fn read_benchmarks(path: &Path) -> Result<Vec<(PathBuf, Bench)>> {
-    let mut benchmarks = Vec::new();
-    for directory in run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file())
-    {
-        let bench: Bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
-        if !bench.run.interrupted {
-            benchmarks.push((directory, bench));
-        }
-    }
-    Ok(benchmarks)
+/// Reads the finished benchmarks at `path` and below it, in the order of their directories.
+pub(crate) fn read_rounds(path: &Path) -> Result<Vec<Round>> {
+    let directories =
+        run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file());
+    let mut rounds = directories.map(Round::read).collect::<Result<Vec<_>>>()?;
+    rounds.retain(|it| !it.bench.run.interrupted);
+    Ok(rounds)
 }
 
+/// Returns the runs at `path` and below it. Of a comparison there, only the second side counts.
 fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
-    let path = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
+    let top = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
     // Links such as `latest` are not followed.
-    let walk = WalkDir::new(path).max_depth(DEPTH).sort_by_file_name();
+    let walk = WalkDir::new(&top).max_depth(DEPTH).sort_by_file_name();
     let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
     let mut directories = Vec::new();
     while let Some(entry) = walk.next() {
@@ -105,6 +164,7 @@ fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
             walk.skip_current_dir();
         }
     }
+    directories.retain(|it| !Turns::is_baseline_below(it, &top));
     Ok(directories)
 }
 
@@ -115,31 +175,33 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
     let workloads =
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
     let is_unknown = summary.verdict == Verdict::Unknown;
+    let plan = decoding::read_text(files.plan()).ok().and_then(|it| Plan::parse("plan", &it).ok());
     let run = Run {
         directory,
         is_unknown,
         broken: broken(&findings),
-        figures: figures(&summary),
+        figures: figures(&summary, Delays::Included),
+        undelayed: figures(&summary, Delays::Removed),
+        conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
     Ok((summary.run, run))
 }
 
 fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
-    let bench: Bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
-    let failed = (bench.verdict == Verdict::Invalid).then(|| "thresholds".to_owned());
-    let (broken, workloads) =
-        (failed.into_iter().collect(), [("a benchmark".to_owned(), true)].into());
-    Ok((
-        bench.run,
-        Run {
-            directory,
-            broken,
-            is_unknown: bench.verdict == Verdict::Unknown,
-            figures: of_steps(&bench.steps),
-            workloads,
-        },
-    ))
+    let round = Round::read(directory)?;
+    let conditions = round.conditions();
+    let Round { directory, bench, .. } = round;
+    let run = Run {
+        directory,
+        broken: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
+        is_unknown: bench.ruling.verdict() == Verdict::Unknown,
+        figures: of_steps(&bench.steps, Delays::Included),
+        undelayed: of_steps(&bench.steps, Delays::Removed),
+        conditions,
+        workloads: [("a benchmark".to_owned(), true)].into(),
+    };
+    Ok((bench.run, run))
 }
 
 /// Reads a JSON file whose field `format` is at most `newest`.

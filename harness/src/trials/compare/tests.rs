@@ -1,5 +1,6 @@
 //! Tests of comparisons on drawn runs: how often chance is taken for a difference, and how often a difference is found.
 
+use checker::{Reason, Verdict};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -77,5 +78,46 @@ fn unknown_runs_are_no_evidence_for_a_side() {
         let runs = (0..5).map(|run| Run { is_unknown: run < unknown, ..Run::default() }).collect();
         Comparison::of(&before, &Side { runs }, true).worst()
     };
-    assert_eq!([0, 2, 3].map(change), [Change::Better, Change::None, Change::Unclear]);
+    assert_eq!([0, 2, 3].map(change), [Change::Better, Change::None, Change::None]);
+}
+
+/// Returns three runs with this median, and with the second one without the generator's delays.
+fn side([measured, undelayed]: [f64; 2]) -> Side {
+    let median = |us: f64| [(Figure { of: "r".to_owned(), quantity: Quantity::Median }, us)].into();
+    let run = |factor| Run {
+        figures: median(measured * factor),
+        undelayed: median(undelayed * factor),
+        ..Run::default()
+    };
+    Side { runs: [1.0, 1.01, 1.02].map(run).into() }
+}
+
+/// Returns the verdict, and the reasons that are not `waived`.
+fn rule(before: &Side, after: &Side, waived: Option<Reason>) -> (Verdict, Vec<Reason>) {
+    let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
+    let ruling = Comparison::checked(before, after, false).ruling(&waivers);
+    (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())
+}
+
+#[test]
+fn the_delays_of_the_generator_neither_hide_a_difference_nor_cause_one() {
+    let [fast, slow, delayed] = [[100.0; 2], [200.0; 2], [300.0, 100.0]].map(side);
+    assert_eq!(rule(&fast, &fast, None), (Verdict::Valid, vec![]));
+    assert_eq!(rule(&fast, &side([300.0, 200.0]), None), (Verdict::Invalid, vec![]));
+    for (before, after) in [(&delayed, &slow), (&fast, &delayed)] {
+        assert_eq!(rule(before, after, None), (Verdict::Unknown, vec![Reason::LateGenerator]));
+    }
+}
+
+#[test]
+fn one_baseline_run_that_failed_or_had_another_load_makes_any_difference_unknown() {
+    let mut sides = [[100.0; 2]; 2].map(side);
+    sides[0].runs[1].conditions.failure = Some("a run violated lost-writes".to_owned());
+    sides[1].runs[1].conditions.load.insert("load".to_owned(), "reads".to_owned());
+    for (before, reason) in sides.iter().zip([Reason::FailedBaseline, Reason::OtherLoad]) {
+        for (us, verdict) in [(100.0, Verdict::Valid), (200.0, Verdict::Invalid)] {
+            assert_eq!(rule(before, &side([us; 2]), None), (Verdict::Unknown, vec![reason]));
+            assert_eq!(rule(before, &side([us; 2]), Some(reason)), (verdict, vec![]));
+        }
+    }
 }

@@ -43,11 +43,16 @@ impl Turns {
     }
 
     /// Whether the run in `directory` is of the first side of a comparison at or below `top`.
-    pub(crate) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
+    pub(super) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
         directory
             .ancestors()
             .nth(3)
             .is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
+    }
+
+    /// Returns the directory above both sides, if the run in `directory` is of the second.
+    pub(super) fn home_of_new(directory: &Path) -> Option<&Path> {
+        directory.ancestors().nth(3).filter(|side| side.ends_with(SIDES[1]))?.parent()
     }
 
     /// Runs all rounds, and calls `on_round` when one has ended.

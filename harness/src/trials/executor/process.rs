@@ -163,7 +163,7 @@ impl Job {
             Some((summary, _)) => Some((summary.verdict, summary.run.interrupted)),
             None => read(&directory.join(Bench::FILE))
                 .ok()
-                .map(|it: Bench| (it.verdict, it.run.interrupted)),
+                .map(|it: Bench| (it.ruling.verdict(), it.run.interrupted)),
         };
         let status = status(exit.code(), report, stop.is_some());
         let error = last_error(&self.read_output().unwrap_or_default(), exit);

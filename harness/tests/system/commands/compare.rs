@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::workspace::{Workspace, expect};
+use crate::workspace::{Workspace, assert_has, expect};
 
 /// Returns the output of `schism compare BEFORE AFTER`, which must end with `code`.
 #[track_caller]
@@ -12,7 +12,7 @@ fn compare(before: &Path, after: &Path, code: i32) -> String {
 }
 
 /// Copies the recorded run `times` times to `home`, where each took `factor` times as long to answer as the last.
-/// `verdict` is that of its first checker.
+/// Only its first checker remains, with this `verdict`.
 fn runs(home: &Path, times: u32, factor: f64, verdict: &str) -> PathBuf {
     let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/f72168b/run");
     for number in 0..times {
@@ -28,8 +28,10 @@ fn runs(home: &Path, times: u32, factor: f64, verdict: &str) -> PathBuf {
             latency.count = 10_000;
             latency.p99 = (latency.p99 as f64 * factor * (1.0 + f64::from(number) / 100.0)) as u64;
         }
-        let mut findings: serde_json::Value =
+        summary.verdict = serde_json::from_value(verdict.into()).unwrap();
+        let mut findings: Vec<serde_json::Value> =
             serde_json::from_slice(&read("findings.json")).unwrap();
+        findings.truncate(1);
         findings[0]["verdict"] = verdict.into();
         std::fs::write(run.join("summary.json"), serde_json::to_vec(&summary).unwrap()).unwrap();
         std::fs::write(run.join("findings.json"), serde_json::to_vec(&findings).unwrap()).unwrap();
@@ -78,16 +80,64 @@ fn what_could_not_be_compared_is_unknown_or_listed_as_not_checked() {
         runs(&workspace.path("varying").join(name), 1, factor, "valid");
     }
     let steady = runs(&workspace.path("steady"), 3, 1.0, "valid");
-    assert!(compare(&steady, &workspace.path("varying"), 2).starts_with("Unknown: a figure looks"));
+    assert!(compare(&steady, &workspace.path("varying"), 2).starts_with("Unknown: inconclusive"));
 
     for side in ["before", "after"] {
         runs(&workspace.path(side), 3, 1.0, "valid");
     }
-    workspace.schism("compare before after --fail-on-not-checked", 0);
+    assert!(!workspace.schism("compare before after", 0).out.contains("Not checked"));
     let file = "after/suite/0/summary.json";
     workspace.write(file, &workspace.read(file).replace("\"count\":10000", "\"count\":500"));
-    let output = workspace.schism("compare before after --fail-on-not-checked", 2).out;
-    assert!(output.contains("read p99"), "{output}");
+    let output = workspace.schism("compare before after", 0).out;
+    assert!(output.contains("Not checked: figures") && output.contains("read p99"), "{output}");
+    workspace.write(file, &workspace.read(file).replace("\"count\":500", "\"count\":5"));
+    assert!(
+        workspace.schism("compare before after", 2).out.starts_with("Unknown: too few operations")
+    );
+}
+
+#[test]
+fn both_sides_need_the_same_load_and_a_verdict_and_the_baseline_must_have_passed() {
+    let workspace = Workspace::empty();
+    for (name, verdict) in
+        [("good", "valid"), ("other", "valid"), ("bad", "invalid"), ("mixed", "valid")]
+    {
+        runs(&workspace.path(name), 3, 1.0, verdict);
+    }
+    runs(&workspace.path("mixed/one"), 1, 1.0, "unknown");
+    let plan = "other/suite/1/plan.yaml";
+    workspace.write(plan, &workspace.read(plan).replace("read-ratio: 0.5", "read-ratio: 0.9"));
+    for (sides, gap) in [
+        ("good other", "other-load"),
+        ("bad good", "failed-baseline"),
+        ("good mixed", "unnamed"),
+        ("mixed good", "unnamed"),
+    ] {
+        assert_has(
+            &workspace.schism(&format!("compare {sides}"), 2).out,
+            &format!("--waive '{gap}=WHY'"),
+        );
+        let results = sides.replace(' ', "-");
+        let output = workspace
+            .schism(&format!("compare {sides} --waive {gap}=intended --results {results}"), 0)
+            .out;
+        let files = ["batch.json", "junit.xml", "report.md"]
+            .map(|it| workspace.read(&format!("{results}/{it}")));
+        files.iter().chain([&output]).for_each(|it| assert_has(it, "intended"));
+    }
+}
+
+#[test]
+fn suites_with_different_loads_are_refused_before_they_run() {
+    let workspace = Workspace::new();
+    let file = |mix| {
+        format!("{{ suite: b, cluster: {{ nodes: 1, target: redis }}, bench: {{ mix: {mix} }} }}")
+    };
+    workspace.write("a.yaml", &file("a"));
+    workspace.write("c.yaml", &file("c"));
+    for sides in ["a.yaml c.yaml", "smoke tombstones"] {
+        assert_has(&workspace.schism(&format!("compare {sides}"), 254).err, "[reason: other-load]");
+    }
 }
 
 #[test]

@@ -178,11 +178,8 @@ fn the_warm_up_is_not_measured_and_errors_and_missing_records_are_counted() {
         160 | 161 => Some("$-1\r\n"),
         _ => OK,
     });
-    let step = step(
-        &server,
-        "--mix c --rates 1000 --warm-up 100ms --duration 100ms --timeout 1m --thresholds p99=1m",
-        2,
-    );
+    let step =
+        step(&server, "--mix c --rates 1000 --warm-up 100ms --duration 100ms --timeout 1m", 1);
     assert_eq!((step.due, step.troubles.failed, step.troubles.missing), (100, 6, 2));
     assert_eq!(step.estimated.unwrap().count, 1, "only the lost connection has no reply");
     assert!(step.latency_us.p50.is_some() && step.latency_us.p90.is_none(), "{step:?}");
@@ -204,7 +201,7 @@ fn a_read_modify_write_is_one_operation_of_two_requests() {
 fn skip_load_sends_only_the_measured_operations() {
     let server = against(|request| if request == 0 { Some("$-1\r\n") } else { OK });
     let load = "--skip-load --mix c --rates 100 --warm-up 0s --duration 100ms --timeout 1m";
-    let step = step(&server, load, 0);
+    let step = step(&server, &format!("{load} --thresholds errors=10%"), 0);
     assert_eq!((step.due, step.troubles.missing), (10, 1));
     for line in ["bench --skip-load", "bench --skip-load --network-mode relays"] {
         Scratch::new().schism(line, 254);
@@ -237,10 +234,10 @@ fn a_rate_that_misses_a_threshold_is_not_called_sustained() {
 fn a_server_that_stops_answering_is_no_success() {
     let server = against(|request| OK.filter(|_| request <= 1));
     let said = Scratch::new().schism(
-        &format!("{server} --rates 1,closed-loop --warm-up 0s --duration 1s --timeout 1s"),
+        &format!("{server} --rates 1,closed-loop --warm-up 0s --duration 1s --timeout 1s --thresholds errors=100%"),
         2,
     );
-    assert!(said.contains("At closed loop: no operation was answered."), "{said}");
+    assert!(said.contains("at closed loop: no operation was answered"), "{said}");
     assert!(said.contains("A node did not answer again"), "{said}");
 }
 

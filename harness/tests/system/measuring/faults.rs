@@ -23,14 +23,15 @@ fn result(scratch: &Scratch, suite: &str) -> Bench {
 }
 
 #[test]
-fn the_faults_of_a_suite_are_injected_on_request_and_otherwise_listed_as_not_checked() {
+fn a_threshold_needs_a_decision_on_the_faults_of_a_suite() {
     let scratch = Scratch::new();
     scratch.write("s.yaml", SUITE);
+    for verdict in ["--thresholds errors=0", "--rounds 3", "--spike 1000"] {
+        assert_has(&scratch.schism(&format!("bench s.yaml {LOAD} {verdict}"), 254), "--no-faults");
+    }
     scratch.schism(
-        &format!(
-            "bench s.yaml {LOAD} --duration 200ms --thresholds errors=0 --fail-on-not-checked"
-        ),
-        2,
+        &format!("bench s.yaml {LOAD} --duration 200ms --thresholds errors=0 --no-faults"),
+        0,
     );
     for file in ["bench.json", "report.md", "report.html", "junit.xml"] {
         assert_has(&scratch.read(&format!("runs/bench/stall/latest/{file}")), "faults, without");
@@ -82,6 +83,41 @@ fn a_server_without_data_fails_and_a_node_without_answers_is_named() {
     let stalled = stalled.unwrap();
     let output = scratch.schism(&format!("bench --address {healthy},{stalled} {load}"), 2);
     assert_has(&output, &format!("{stalled} answered"));
+    assert_has(&output, &format!("--waive 'underused-node@{stalled}=WHY'"));
+}
+
+#[test]
+fn every_report_shows_a_gap_with_its_remedy_and_its_waiver() {
+    let scratch = Scratch::new();
+    let server = echo::serve(|_| OK).unwrap();
+    let line = format!(
+        "bench --address {server} --records 1 --connections 1 --rates 20 --warm-up 0s --duration 100ms --thresholds max=1m"
+    );
+    let refusal = scratch.schism(&format!("{line},p50=1m"), 254);
+    assert_has(&refusal, "p50 needs 20 operations, and the step at 20/s has about 2");
+    assert_has(&refusal, "Or accept the gap with: --waive 'too-few-operations=WHY'");
+    let reports = |output: String| {
+        let files = ["bench.json", "batch.json", "report.md", "report.html", "junit.xml"];
+        files
+            .map(|it| scratch.read(&format!("runs/bench/bench/latest/{it}")))
+            .into_iter()
+            .chain([output])
+    };
+    for report in reports(
+        scratch.schism(&format!("{line},p50=1m --waive too-few-operations=ShortOnPurpose"), 0),
+    ) {
+        assert_has(&report, "ShortOnPurpose");
+    }
+    let refusing = echo::serve(|_| Some("-ERR no\r\n")).unwrap();
+    let line = line
+        .replace(&server.to_string(), &refusing.to_string())
+        .replace("max=1m", "errors=100% --skip-load");
+    for report in reports(scratch.schism(&line, 2)).skip(1) {
+        let (_, rest) = report.split_once("Fix the quoted error").expect(&report);
+        assert_has(rest, "=WHY");
+    }
+    scratch.schism(&format!("{line} --waive nothing-succeeded=expected"), 0);
+    scratch.schism(&format!("{line} --waive nothing-succeeded=expected --thresholds max=1m"), 1);
 }
 
 #[test]

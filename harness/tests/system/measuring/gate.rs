@@ -30,14 +30,45 @@ fn a_stored_baseline_decides_unless_it_is_from_another_machine_or_load() {
     );
     assert_eq!(result(&scratch, "slow/bench").metrics[0].baseline.len(), 3);
     browser::look_at(&scratch.path("slow/bench/report.html"), 1);
-    assert_has(&bench(40, "--baseline slow --tolerance p50=10%", 0), "Passed.");
-    assert_has(&bench(40, "--baseline slow", 2), "p99: a round has too few");
-    assert_has(&bench(40, "--baseline slow --tolerance p50=10% --mix c", 2), "had another load");
+    for failed in ["slow", "slow/bench/after"] {
+        let refusal = bench(400, &format!("--baseline {failed} --tolerance p50=10%"), 254);
+        assert_has(&refusal, "the gate against base failed [reason: failed-baseline]");
+        assert_has(&scratch.schism(&format!("compare {failed} base"), 2), "failed-baseline");
+    }
+    let gate = "--baseline slow --waive failed-baseline=accepted";
+    let output = bench(40, &format!("{gate} --tolerance p50=10% --results fast"), 0);
+    for report in ["gate.json", "report.md", "report.html", "../junit.xml"] {
+        assert_has(&scratch.read(&format!("fast/bench/{report}")), "accepted");
+    }
+    assert!(output.contains("Passed.") && output.contains("Waived: failed-baseline"), "{output}");
+    assert_has(&bench(40, gate, 254), "p99 needs 1000 operations");
+    assert_has(&bench(40, &format!("{gate} --tolerance p50=10% --mix c"), 254), "had another load");
 
     let file = "slow/bench/after/0001/bench/latest/bench.json";
     scratch.write(file, &scratch.read(file).replace("\"machine\": \"", "\"machine\": \"another "));
-    assert_has(&bench(40, "--baseline slow --tolerance p50=10%", 2), "--allow-other-machine");
-    bench(40, "--baseline slow --tolerance p50=10% --allow-other-machine", 0);
+    assert_has(
+        &bench(40, &format!("{gate} --tolerance p50=10%"), 254),
+        "--waive 'other-machine=WHY'",
+    );
+    bench(40, &format!("{gate} --tolerance p50=10% --waive other-machine=alike"), 0);
+}
+
+#[test]
+fn the_rounds_of_an_interrupted_gate_are_no_baseline() {
+    let scratch = Scratch::new();
+    let server = echo::serve(|_| Some("+OK\r\n")).unwrap();
+    let line = format!(
+        "bench --address {server} --rates 20 --records 1 --connections 1 --warm-up 0s --duration 50ms"
+    );
+    scratch.schism(&format!("{line} --rounds 3 --results base"), 0);
+    scratch.interrupt(
+        &format!("{line} --rounds 1000 --baseline base --tolerance max=9% --results cut"),
+        "round 3 ",
+    );
+    assert_has(
+        &scratch.schism(&format!("{line} --baseline cut --tolerance max=9%"), 254),
+        "did not finish",
+    );
 }
 
 #[test]
@@ -53,7 +84,9 @@ fn two_builds_alternate_and_the_slower_one_fails() {
         "bench b.yaml --rates 40 --duration 600ms --timeout 1m --rounds 3 --tolerance p50=10%";
     scratch.schism(&format!("{load} --baseline fast.py --candidate slow.py"), 1);
     scratch.schism(&format!("{load} --baseline slow.py --candidate fast.py"), 0);
-    let metric = result(&scratch, "runs/bench/gate/latest").metrics.remove(0);
+    let mut gate = result(&scratch, "runs/bench/gate/latest");
+    assert_has(&gate.run.configuration["target"], "fast.py");
+    let metric = gate.metrics.remove(0);
     assert_eq!([metric.baseline.len(), metric.candidate.len()], [3, 3]);
 }
 
@@ -68,6 +101,7 @@ fn a_gate_that_cannot_decide_is_refused_before_it_runs() {
         ("--rates 10 --baseline nowhere".to_owned(), "nowhere does not exist"),
         ("--rates 10 --baseline . --tolerance p95=5%".to_owned(), "there is no metric `p95`"),
         ("--rates 10 --baseline . --tolerance 5".to_owned(), "a percentage above zero"),
+        ("--rates 10 --baseline . --allow-other-machine".to_owned(), "CHANGELOG.md"),
         (format!("--rates 10 --baseline {single}"), "at least 3 finished rounds"),
     ] {
         assert_has(&scratch.schism(&format!("bench {line}"), 254), error);

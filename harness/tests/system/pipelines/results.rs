@@ -172,6 +172,7 @@ fn every_command_leaves_its_result_at_latest_and_a_merge_keeps_the_verdict() {
     }
     for (line, runs, code) in [
         (&*format!("{BENCH} --duration 1 --thresholds throughput=9000"), "bench/good", 1),
+        (&format!("{BENCH} --duration 4 --spike 51,at=1,lasting=1"), "bench/good", 2),
         ("explore bad.yaml --seeds 1 --fail-fast", "explore", 1),
         ("crash-points crash.yaml --depth 1 --no-call-stacks", "crash-points", 1),
         ("crash-points crash.yaml --depth 1 --by kill", "crash-points", 0),

@@ -1,8 +1,14 @@
 //! Tests of the gate on drawn rounds: how often it is wrong, and what keeps it from passing.
 
-use checker::Verdict::{Invalid, Unknown, Valid};
+use checker::Reason::{
+    FailedBaseline, FailedOperations, LateGenerator, OtherLoad, OtherMachine, TooFewOperations,
+    UnderusedNode,
+};
+use checker::Ruling;
+use checker::Verdict::{self, Invalid, Unknown, Valid};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
+use results::bench::{Bench, Troubles};
 
 use super::super::tests::normal;
 use super::*;
@@ -10,24 +16,26 @@ use super::*;
 const TRIALS: usize = 400;
 
 /// Returns a round at 100/s whose latencies are `us`.
-fn round(us: f64) -> Bench {
+fn round(us: f64) -> Round {
     static RECORDED: std::sync::LazyLock<Bench> = std::sync::LazyLock::new(|| {
         serde_json::from_str(include_str!("../../../../tests/compat/bench-format-1/bench.json"))
             .unwrap()
     });
-    let mut bench = Bench { verdict: Valid, checks: Vec::new(), ..RECORDED.clone() };
+    let mut bench =
+        Bench { ruling: Ruling::of(false, [], &[]), checks: Vec::new(), ..RECORDED.clone() };
     let step = &mut bench.steps[0];
     step.due = 1000;
-    step.troubles = results::bench::Troubles::default();
+    step.troubles = Troubles::default();
     step.generator_busy = 0.1;
+    step.generator_delayed = 0.0;
+    step.undelayed_us = None;
     step.latency_us.p50 = Some(us as u64);
     step.latency_us.p99 = Some(us as u64);
-    bench
+    Round { directory: "round".into(), bench, failed_gate: None }
 }
 
-fn judge(rounds: &Rounds<'_>, tolerance: &str) -> (Verdict, Vec<GateMetric>) {
-    let (metrics, checks) = rounds.judge(&[tolerance.parse().unwrap()]);
-    (Verdict::worst(checks.iter().map(|it| it.verdict)), metrics)
+fn judge(rounds: &Rounds<'_>, tolerance: &str, waivers: &[Waiver]) -> Gate {
+    rounds.judge(&[tolerance.parse().unwrap()], waivers, rounds.candidate[0].bench.run.clone())
 }
 
 /// Draws alternating rounds on a machine whose speed drifts by 10 %, with this `noise` in each. Returns the result of a
@@ -46,15 +54,12 @@ fn trial(
                 .into()
         })
         .unzip();
-    judge(
-        &Rounds {
-            baseline: &baseline,
-            candidate: &candidate,
-            are_pairs: true,
-            allows_other_machine: false,
-        },
+    let gate = judge(
+        &Rounds { baseline: &baseline, candidate: &candidate, are_pairs: true },
         "p99=10%",
-    )
+        &[],
+    );
+    (gate.ruling.verdict(), gate.metrics)
 }
 
 /// Returns the percentage of gates with five rounds that pass, and that fail.
@@ -98,65 +103,108 @@ fn the_estimated_rounds_mostly_decide() {
     );
 }
 
+type Edit = fn(&mut Round);
+
+const SAME: Edit = |_| {};
+const SLOWER: Edit = |it| it.bench.steps[0].latency_us.p50 = Some(2000);
+
+/// Gates three stored rounds of about 1 ms against three new ones, after the edits of each side. Returns the verdict,
+/// and the reasons that are not `waived`.
+fn gate(edits: [Edit; 2], waived: &[Reason]) -> (Verdict, Vec<Reason>) {
+    let [baseline, candidate] = edits.map(|edit| {
+        let mut rounds = [1000.0, 1010.0, 1005.0].map(round);
+        rounds.iter_mut().for_each(edit);
+        rounds
+    });
+    let waivers = waived.iter().map(|it| format!("{it}=a test").parse().unwrap()).collect_vec();
+    let Gate { ruling, .. } = judge(
+        &Rounds { baseline: &baseline, candidate: &candidate, are_pairs: false },
+        "10%",
+        &waivers,
+    );
+    assert!(
+        waived.iter().all(|reason| ruling.waived.iter().any(|it| it.gap.reason == *reason)),
+        "{ruling:?}"
+    );
+    (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).dedup().collect())
+}
+
+fn crash(round: &mut Round) {
+    round.bench.ruling = Ruling::of(true, [], &[]);
+    round.bench.checks.push(Check::failed("Node n1 exited.".to_owned()));
+}
+
 #[test]
-fn equal_latencies_pass_only_if_the_rounds_are_comparable_and_did_their_work() {
-    let verdict = |allows_other_machine,
-                   change_baseline: fn(&mut Bench),
-                   change_candidate: fn(&mut Bench)| {
-        let side = |change: fn(&mut Bench)| {
-            let mut rounds = [1000.0, 1010.0, 1005.0].map(round);
-            rounds.iter_mut().for_each(change);
-            rounds
-        };
-        let [baseline, candidate] = [change_baseline, change_candidate].map(side);
-        judge(
-            &Rounds {
-                baseline: &baseline,
-                candidate: &candidate,
-                are_pairs: false,
-                allows_other_machine,
-            },
-            "10%",
-        )
-        .0
-    };
-    let same: fn(&mut Bench) = |_| {};
-    let moved: fn(&mut Bench) = |it| it.machine = Some("another".to_owned());
-    let crashed: fn(&mut Bench) = |it| {
-        it.verdict = Invalid;
-        it.checks.push(Check { verdict: Invalid, summary: "Node n1 exited.".to_owned() });
-    };
-    assert_eq!(verdict(false, same, same), Valid);
+fn a_baseline_that_is_not_comparable_decides_nothing_unless_that_is_waived() {
     assert_eq!(
-        verdict(false, |it| drop(it.run.configuration.insert("spike".into(), "9/s".into())), same),
-        Unknown
+        [SAME, SLOWER].map(|it| gate([SAME, it], &[])),
+        [(Valid, vec![]), (Invalid, vec![])]
     );
-    assert_eq!([false, true].map(|allows| verdict(allows, moved, same)), [Unknown, Valid]);
-    assert_eq!([verdict(false, crashed, same), verdict(false, same, crashed)], [Unknown, Invalid]);
-    assert_eq!(verdict(false, |it| it.steps[0].asked_per_second = Some(7), same), Unknown);
+    let baselines: [(Edit, Reason); 6] = [
+        (|it| drop(it.bench.run.configuration.insert("spike".into(), "9/s".into())), OtherLoad),
+        (|it| it.bench.machine = Some("another".to_owned()), OtherMachine),
+        (|it| it.bench.run.network_mode = "relays (loopback)".to_owned(), OtherMachine),
+        (crash, FailedBaseline),
+        (|it| it.failed_gate = Some("the gate failed".to_owned()), FailedBaseline),
+        (|it| it.bench.steps[0].generator_busy = 1.0, LateGenerator),
+    ];
+    for (baseline, reason) in baselines {
+        for (candidate, verdict) in [(SAME, Valid), (SLOWER, Invalid)] {
+            assert_eq!(gate([baseline, candidate], &[]), (Unknown, vec![reason]));
+            assert_eq!(gate([baseline, candidate], &[reason]), (verdict, vec![]), "{reason}");
+        }
+    }
     assert_eq!(
-        verdict(false, |it| it.run.configuration = [("load".into(), "other".into())].into(), same),
-        Unknown
+        gate([|it| it.bench.steps[0].asked_per_second = Some(7), SAME], &[]),
+        (Unknown, vec![OtherLoad])
     );
-    assert_eq!(verdict(false, same, |it| it.steps[0].latency_us.p99 = None), Unknown);
-    assert_eq!(verdict(false, same, |it| it.steps[0].generator_busy = 1.0), Unknown);
-    assert_eq!(verdict(false, same, |it| it.steps[0].troubles.failed = 5), Unknown);
-    assert_eq!(verdict(false, same, |it| it.steps[0].troubles.failed = 30), Invalid);
+}
+
+#[test]
+fn equal_latencies_pass_only_if_the_rounds_did_their_work() {
+    let underused: Edit =
+        |it| it.bench.ruling = Ruling::of(false, [UnderusedNode.because("n1 idled").into()], &[]);
+    for sides in [[underused, SAME], [SAME, underused]] {
+        assert_eq!(gate(sides, &[]), (Unknown, vec![UnderusedNode]));
+        assert_eq!(gate(sides, &[UnderusedNode]), (Valid, vec![]));
+    }
+    let of_new = |edit| gate([SAME, edit], &[]);
+    assert_eq!(of_new(crash), (Invalid, vec![]));
+    assert_eq!(
+        of_new(|it| it.bench.steps[0].latency_us.p99 = None),
+        (Unknown, vec![TooFewOperations])
+    );
+    assert_eq!(of_new(|it| it.bench.steps[0].generator_busy = 1.0), (Unknown, vec![LateGenerator]));
+    assert_eq!(
+        of_new(|it| it.bench.steps[0].troubles.failed = 5),
+        (Unknown, vec![FailedOperations])
+    );
+    assert_eq!(of_new(|it| it.bench.steps[0].troubles.failed = 30), (Invalid, vec![]));
+}
+
+#[test]
+fn the_delays_of_the_generator_neither_hide_a_regression_nor_cause_one() {
+    let delayed: Edit = |it| {
+        let step = &mut it.bench.steps[0];
+        step.undelayed_us = Some(step.latency_us);
+        step.latency_us.p50 = Some(3000);
+    };
+    assert_eq!(gate([delayed, SLOWER], &[]), (Unknown, vec![LateGenerator]));
+    assert_eq!(gate([SAME, delayed], &[]), (Unknown, vec![LateGenerator]));
+    assert_eq!(gate([SAME, delayed], &[LateGenerator]), (Invalid, vec![]));
+    let slower_anyway: Edit = |it| {
+        SLOWER(it);
+        let step = &mut it.bench.steps[0];
+        step.undelayed_us = Some(step.latency_us);
+        step.latency_us.p50 = Some(3000);
+    };
+    assert_eq!(gate([SAME, slower_anyway], &[]), (Invalid, vec![]));
 }
 
 #[test]
 fn throughput_is_worse_when_it_falls() {
-    let verdict = |value: f64| {
-        Metric::Throughput.decide(Ratio { value, low: value - 0.02, high: value + 0.02 }, 10.0)
+    let is_within = |value: f64| {
+        Metric::Throughput.is_within(Ratio { value, low: value - 0.02, high: value + 0.02 }, 10.0)
     };
-    assert_eq!([0.8, 0.9, 0.95, 2.0].map(verdict), [Invalid, Unknown, Valid, Valid]);
-}
-
-#[test]
-fn a_round_that_is_too_short_for_its_percentile_is_known_beforehand() {
-    let lacks = |tolerance: &str, operations| {
-        tolerance.parse::<Tolerance>().unwrap().lack_of_samples(operations).is_some()
-    };
-    assert!(lacks("10%", 999) && lacks("p99.9=10%", 1000));
-    assert!(!lacks("10%", 1000) && !lacks("p50=10%", 999) && !lacks("throughput=10%", 1));
+    assert_eq!([0.8, 0.9, 0.95, 2.0].map(is_within), [Some(false), None, Some(true), Some(true)]);
 }

@@ -2,12 +2,12 @@
 
 use std::str::FromStr;
 
-use checker::Verdict;
 use results::Percentile;
 use results::bench::{Period, Step};
 
 use crate::plan::bench::split_period;
 use crate::trials::compare::Ratio;
+use crate::trials::compare::figure::Delays;
 use crate::trials::compare::ratio::quantile;
 
 /// The most rounds of a gate.
@@ -37,20 +37,13 @@ impl Tolerance {
         matches!(self.metric, Some(Metric::Latency(Some(_), _)))
     }
 
-    /// Returns a warning if a round of so many `operations` cannot measure its percentile.
-    pub(crate) fn lack_of_samples(&self, operations: u64) -> Option<String> {
-        let Metric::Latency(_, percentile) =
-            self.metric.unwrap_or(Metric::Latency(None, Percentile::P99))
-        else {
-            return None;
-        };
-        let needed = percentile.samples_needed();
-        (operations < needed).then(|| {
-            format!(
-                "a round has about {operations} operations, but {percentile} needs {needed}, so the \
-                 gate cannot pass; raise `duration` or the rate"
-            )
-        })
+    /// Returns the highest percentile that it limits at a fixed rate.
+    pub(crate) fn percentile(&self) -> Option<Percentile> {
+        match self.metric {
+            None => Some(Percentile::P99),
+            Some(Metric::Latency(_, percentile)) => Some(percentile),
+            Some(Metric::Throughput) => None,
+        }
     }
 
     /// Returns each metric of `step` with its percentage. A named metric overrides the usual ones.
@@ -84,15 +77,20 @@ impl Metric {
     }
 
     /// Returns its value, with the estimates of operations that timed out. `None` if the samples are too few.
-    pub(super) fn value(self, step: &Step) -> Option<f64> {
-        let us = match self {
-            Metric::Throughput => return Some(step.ok_per_second).filter(|it| *it > 0.0),
-            Metric::Latency(None, percentile) => step.plotted_us().at(percentile),
+    pub(super) fn value(self, step: &Step, delays: Delays) -> Option<f64> {
+        let is_undelayed = delays == Delays::Removed;
+        let (measured, undelayed, percentile) = match self {
+            Metric::Throughput => {
+                let rate = Some(step.throughput()).filter(|it| *it > 0.0)?;
+                return Some(if is_undelayed { step.undelayed_throughput(rate) } else { rate });
+            }
+            Metric::Latency(None, percentile) => (step.plotted_us(), step.undelayed_us, percentile),
             Metric::Latency(Some(period), percentile) => {
-                step.periods.iter().find(|it| it.period == period)?.latency_us.at(percentile)
+                let figures = step.periods.iter().find(|it| it.period == period)?;
+                (figures.latency_us, figures.undelayed_us, percentile)
             }
         };
-        us.map(|it| it as f64)
+        undelayed.filter(|_| is_undelayed).unwrap_or(measured).at(percentile).map(|it| it as f64)
     }
 
     /// Returns the ratio at which it is worse by `percent`.
@@ -100,14 +98,11 @@ impl Metric {
         if self == Metric::Throughput { 1.0 - percent / 100.0 } else { 1.0 + percent / 100.0 }
     }
 
-    /// Valid if all of the interval is within the tolerance, invalid if all of it is beyond.
-    pub(super) fn decide(self, ratio: Ratio, percent: f64) -> Verdict {
-        let is_within = |it: f64| (it <= self.limit(percent)) != (self == Metric::Throughput);
-        match [ratio.low, ratio.high].map(is_within) {
-            [true, true] => Verdict::Valid,
-            [false, false] => Verdict::Invalid,
-            _ => Verdict::Unknown,
-        }
+    /// Whether all of the interval is within the tolerance, or all of it beyond. `None` if it includes the tolerance.
+    pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
+        let [low, high] = [ratio.low, ratio.high]
+            .map(|it| (it <= self.limit(percent)) != (self == Metric::Throughput));
+        (low == high).then_some(low)
     }
 
     /// Estimates the rounds that would decide, if the change and its spread are as these `rounds` have shown.

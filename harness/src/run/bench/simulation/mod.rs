@@ -1,10 +1,12 @@
 //! Runs steps in simulated time, against nodes whose delays and stalls are known.
 
+mod verdicts;
+
 use std::cell::Cell;
 use std::ops::Range;
 use std::time::Duration;
 
-use checker::Verdict;
+use checker::Ruling;
 use results::Percentiles;
 use results::bench::{NodeShare, Period, Recording, Step};
 use tokio::time::Instant;
@@ -19,7 +21,8 @@ use crate::plan::bench::{Benchmark, Options, Threshold};
 use crate::plan::seed::Seed;
 
 /// One second of warm-up, and ten that are measured.
-const FILE: &str = "{ suite: s, cluster: { nodes: 1, target: redis }, bench: { duration: 10s } }";
+const FILE: &str =
+    "{ suite: s, cluster: { nodes: 1, target: redis }, bench: { rates: [1000], duration: 10s } }";
 const MS: Duration = Duration::from_millis(1);
 const NODES: usize = 2;
 const CONNECTIONS: usize = 64;
@@ -31,7 +34,29 @@ struct Simulation<'r> {
     start: Instant,
     now_ms: u32,
     timeout: Duration,
+    conditions: Conditions<'r>,
+}
+
+/// What happens in a step. Times are in milliseconds.
+#[derive(Clone)]
+struct Conditions<'r> {
+    seed: u64,
+    fault_ms: Option<Range<u32>>,
     reply_time: ReplyTime<'r>,
+    /// Whether a reply at this time is an error.
+    fails: &'r dyn Fn(u32) -> bool,
+    /// Whether the generator gets no CPU at this time.
+    is_stopped: &'r dyn Fn(u32) -> bool,
+}
+
+impl Conditions<'_> {
+    const PERFECT: Conditions<'static> = Conditions {
+        seed: 1,
+        fault_ms: None,
+        reply_time: &|_, sent_ms| sent_ms + 1,
+        fails: &|_| false,
+        is_stopped: &|_| false,
+    };
 }
 
 impl Simulation<'_> {
@@ -42,13 +67,22 @@ impl Simulation<'_> {
     fn drive(&mut self, demand: &mut dyn Demand) {
         let mut connections: [Option<(InFlight, u32)>; CONNECTIONS] = [None; CONNECTIONS];
         while !demand.is_over(self.now()) || connections.iter().any(Option::is_some) {
+            let Conditions { reply_time, fails, is_stopped, .. } = self.conditions;
+            while is_stopped(self.now_ms) {
+                self.now_ms += 1;
+            }
             let now = self.now();
             // The connections take turns to be first.
             let first = self.now_ms as usize % CONNECTIONS;
             for index in (first..CONNECTIONS).chain(0..first) {
                 let connection = &mut connections[index];
                 if let Some((flight, _)) = connection.take_if(|it| it.1 <= self.now_ms) {
-                    demand.complete(flight, Response::Done, now);
+                    let response = if fails(self.now_ms) {
+                        Response::Failed("ERR".into())
+                    } else {
+                        Response::Done
+                    };
+                    demand.complete(flight, response, now);
                 } else if let Some((flight, _)) =
                     connection.take_if(|it| now - it.0.sent > self.timeout)
                 {
@@ -56,7 +90,7 @@ impl Simulation<'_> {
                 }
                 if connection.is_none() {
                     let flight = demand.take(index % NODES, now, now);
-                    *connection = flight.map(|it| (it, (self.reply_time)(it, self.now_ms)));
+                    *connection = flight.map(|it| (it, reply_time(it, self.now_ms)));
                 }
             }
             demand.tick(now);
@@ -70,20 +104,29 @@ fn measure(reply_time: ReplyTime<'_>) -> Recording {
     measure_file(FILE, None, reply_time).0
 }
 
-/// Measures the step of `file`, with a fault in these milliseconds. Also returns the verdict.
+/// Measures the step of `file`, with a fault in these milliseconds. Also returns the ruling.
 fn measure_file(
     file: &str,
     fault_ms: Option<Range<u32>>,
     reply_time: ReplyTime<'_>,
-) -> (Recording, Verdict) {
-    let session = Session {
+) -> (Recording, Ruling) {
+    measure_under(file, Conditions { fault_ms, reply_time, ..Conditions::PERFECT })
+}
+
+fn session(file: &str, seed: u64) -> Session {
+    Session {
         benchmark: Benchmark::parse("file", file, &Options::default()).unwrap(),
         skip_load: true,
-        seed: Seed(1),
+        seed: Seed(seed),
         origin: Instant::now(),
         report: |_| {},
         steps: std::sync::mpsc::channel().0,
-    };
+    }
+}
+
+fn measure_under(file: &str, conditions: Conditions<'_>) -> (Recording, Ruling) {
+    let fault_ms = conditions.fault_ms.clone();
+    let session = session(file, conditions.seed);
     let Benchmark { mix, distribution, records, .. } = session.benchmark;
     let mut operations = Operations::new(mix, distribution, records, session.seed.stream("test"));
     operations.assume_loaded();
@@ -91,7 +134,7 @@ fn measure_file(
         start: session.origin,
         now_ms: 0,
         timeout: session.benchmark.timeout,
-        reply_time,
+        conditions,
     };
     let (sender, events) = tokio::sync::mpsc::unbounded_channel();
     if let Some(fault_ms) = fault_ms {
@@ -101,15 +144,16 @@ fn measure_file(
     }
     let mut node = NodeShare::default();
     node.connections = (CONNECTIONS / NODES) as u32;
+    let rate = session.benchmark.rates[0].rate();
     let mut measurement =
-        Measurement::begin(&session, &mut operations, Some(1000), vec![node; NODES], Some(events));
+        Measurement::begin(&session, &mut operations, rate, vec![node; NODES], Some(events));
     simulation.drive(&mut measurement);
     let deadline = simulation.now() + session.probing_limit();
     simulation.drive(&mut Probing::new(&mut measurement.stalls, deadline));
     let steps = [measurement.finish(simulation.now())];
-    let verdict = Verdict::worst(session.checks(&steps).iter().map(|it| it.verdict));
+    let ruling = session.conclude(&steps, None).ruling(&session.benchmark.suite.waive);
     let [recording] = steps;
-    (recording, verdict)
+    (recording, ruling)
 }
 
 fn file_with(bench: &str, more: &str) -> String {
@@ -198,8 +242,9 @@ async fn a_node_that_never_answers_again_leaves_lower_bounds_that_meet_no_thresh
     let estimated = Step::of(&recording).estimated.unwrap();
     assert_eq!((estimated.count, estimated.lower_bounds), (2000, 2000));
     assert!(estimated.latency_us.max > Some(14_000_000), "{estimated:?}");
-    let verdict = |limit: &str| limit.parse::<Threshold>().unwrap().check(&recording).verdict;
-    assert_eq!(["p50=2ms", "p99=1h"].map(verdict), [Verdict::Valid, Verdict::Invalid]);
+    let is_met =
+        |limit: &str| limit.parse::<Threshold>().unwrap().check(&recording).unwrap().is_met;
+    assert_eq!(["p50=2ms", "p99=1h"].map(is_met), [true, false]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -225,23 +270,6 @@ async fn throughput_is_the_rate_at_which_the_operations_that_were_due_succeed() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_the_other_one_stands_in_for_makes_the_verdict_unknown() {
-    let verdict = |delay_ms: u32, from_ms: u32| {
-        let is_slow = |request: InFlight, sent_ms| request.node == 1 && sent_ms >= from_ms;
-        let file = file_with("duration: 10s, timeout: 1m, thresholds: { errors: 0 }", "");
-        measure_file(&file, None, &|request, sent_ms| {
-            sent_ms + if is_slow(request, sent_ms) { delay_ms } else { 20 }
-        })
-        .1
-    };
-    assert_eq!(
-        [20, 30, 1000].map(|it| verdict(it, 0)),
-        [Verdict::Valid, Verdict::Valid, Verdict::Unknown]
-    );
-    assert_eq!(verdict(5000, 8000), Verdict::Unknown, "it hangs only at the end");
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_pause_has_the_calculated_percentiles_in_its_period_and_none_in_the_others() {
     let faults = "faults: [pause: { at: 9s, lasting: 2s }]";
     for timeout in ["10s", "500ms"] {
@@ -260,55 +288,4 @@ async fn a_pause_has_the_calculated_percentiles_in_its_period_and_none_in_the_ot
         let pause = &step.disturbances[0];
         assert!(pause.recovered && pause.recovery_ms <= Some(100) && !step.saturated, "{step:?}");
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn thresholds_apply_to_their_periods_and_to_the_recovery() {
-    let verdict = |thresholds: &str| {
-        let file = file_with(
-            &format!("duration: 8s, thresholds: {thresholds}"),
-            "faults: [pause: { at: 2s, lasting: 1s }]",
-        );
-        // The fault stalls the server, which then needs 30 ms for two seconds.
-        let reply_time = |_, sent_ms| {
-            reply_after(3000..4000, sent_ms) + if (4000..6000).contains(&sent_ms) { 30 } else { 0 }
-        };
-        measure_file(&file, Some(3000..4000), &reply_time).1
-    };
-    let met = "{ before: { p99: 2ms, errors: 0 }, during.p99: 2s, after.throughput: 1000, recovery: 2500ms }";
-    assert_eq!(verdict(met), Verdict::Valid);
-    for missed in ["{ during: { p50: 100ms } }", "{ after.p99: 2ms }", "{ recovery: 1500ms }"] {
-        assert_eq!(verdict(missed), Verdict::Invalid, "{missed}");
-    }
-    assert_eq!(verdict("{ during.p99.9: 1h }"), Verdict::Unknown);
-}
-
-#[tokio::test(start_paused = true)]
-async fn only_a_server_that_is_overloaded_and_recovers_passes_a_spike() {
-    let verdict = |reply_time: ReplyTime<'_>| {
-        let file = file_with("spike: { rate: 5000, at: 2s, lasting: 2s }, duration: 14s", "");
-        measure_file(&file, None, reply_time).1
-    };
-    assert_eq!(verdict(&queue(|_| 400)), Verdict::Valid);
-    let healthy = queue(|_| 400);
-    let one_hangs = |request: InFlight, sent_ms| {
-        if request.node == 1 && sent_ms > 4000 { sent_ms + 1900 } else { healthy(request, sent_ms) }
-    };
-    assert_eq!(verdict(&one_hangs), Verdict::Invalid, "the other node hides it");
-    assert_eq!(verdict(&queue(|_| 100)), Verdict::Unknown, "the spike is within its capacity");
-    assert_eq!(verdict(&queue(|_| 1200)), Verdict::Unknown, "the first rate is beyond it");
-    assert_eq!(
-        verdict(&queue(|sent_ms| if sent_ms < 4000 { 400 } else { 1100 })),
-        Verdict::Invalid
-    );
-}
-
-#[test]
-fn a_spike_on_few_connections_leaves_the_queues_of_the_server_unchecked() {
-    let gaps = |connections: &str| {
-        let file = file_with(&format!("spike: {{ rate: 5000 }}, {connections}"), "");
-        let benchmark = Benchmark::parse("file", &file, &Options::default()).unwrap();
-        super::evidence::not_checked(&benchmark, &Recording::default()).len()
-    };
-    assert_eq!(["pipeline: 1", "connections: 32"].map(gaps), [0, 1]);
 }

@@ -1,0 +1,61 @@
+//! The load of a benchmark in words. Reports show them, and stored results are comparable only if they are equal.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools as _;
+use workloads::bench::BenchProtocol;
+
+use super::{Benchmark, Intervals};
+use crate::plan::fault::FaultSpec;
+
+impl Benchmark {
+    /// The keys that a [description](Benchmark::description) may have.
+    pub(crate) const LOAD_KEYS: [&str; 6] =
+        ["connections", "load", "steps", "timeout", "faults", "spike"];
+
+    /// Describes the load, by the name of each of its parts.
+    pub(crate) fn description(&self) -> BTreeMap<String, String> {
+        let Benchmark {
+            mix, distribution, records, connections, pipeline, warm_up, duration, ..
+        } = self;
+        let values = match self.protocol {
+            BenchProtocol::Registers(_) => "one integer".to_owned(),
+            _ => format!("{} bytes", self.value_bytes),
+        };
+        let arrivals = if self.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
+        let contexts = match self.protocol {
+            BenchProtocol::Siblings(_) => "; each write first reads its context",
+            _ => "",
+        };
+        let described = [
+            ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
+            ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
+            (
+                "steps",
+                format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64()),
+            ),
+        ];
+        let timeout = ("timeout", format!("{:?}", self.timeout));
+        let spike = self.spike.map(|it| {
+            ("spike", format!("{}/s from {:?} to {:?}", it.rate, it.span().start, it.span().end))
+        });
+        let all = described
+            .into_iter()
+            .chain([timeout])
+            .chain(spike)
+            .chain(faults(self).map(|it| ("faults", it)));
+        all.map(|(name, text)| (name.to_owned(), text)).collect()
+    }
+}
+
+/// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
+fn faults(benchmark: &Benchmark) -> Option<String> {
+    let suite = &benchmark.suite;
+    let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");
+    let settings =
+        serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
+    let checksum = settings
+        .iter()
+        .fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(u32::from(*byte)));
+    Some(format!("{kinds} (settings {checksum:08x})"))
+}

@@ -1,0 +1,33 @@
+//! What measurements show: the checks that they decide, and their gaps.
+
+use checker::{Gap, Ruling, Undecided, Waiver};
+use results::bench::Check;
+
+/// The checks and gaps of a benchmark or a gate, before waivers are applied.
+#[derive(Default)]
+pub(crate) struct Conclusion {
+    pub(crate) checks: Vec<Check>,
+    pub(crate) gaps: Vec<Gap>,
+}
+
+impl Conclusion {
+    /// Adds a check, or why it could not be decided.
+    pub(crate) fn add(&mut self, check: Result<Check, Undecided>) {
+        match check {
+            Ok(check) => self.checks.push(check),
+            Err(why) => self.gaps.push(why.into()),
+        }
+    }
+
+    pub(crate) fn ruling(&self, waivers: &[Waiver]) -> Ruling {
+        Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
+    }
+}
+
+impl Extend<Result<Check, Undecided>> for Conclusion {
+    fn extend<I: IntoIterator<Item = Result<Check, Undecided>>>(&mut self, checks: I) {
+        for check in checks {
+            self.add(check);
+        }
+    }
+}

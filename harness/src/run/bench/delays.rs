@@ -1,0 +1,112 @@
+//! Tracks when the generator was behind its own schedule, for example because it got no CPU.
+//!
+//! Such a time is in the latency of each operation that was due or in flight meanwhile. Without all of it, a latency is a
+//! lower bound for what the server would have needed. A result is sound if it holds for both values.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::generator::TICK;
+use crate::run::clients::arrivals::LATE;
+
+pub(super) struct Delays {
+    measured: Range<Instant>,
+    /// When the generator must run next, even if it has nothing to do.
+    next_tick: Instant,
+    /// Disjoint delays in their order, each with the sum of all earlier ones.
+    recent: VecDeque<(Range<Instant>, Duration)>,
+    /// The age from which a delay affects no operation any more.
+    horizon: Duration,
+    /// The sum of all delays within the measured time.
+    pub(super) total: Duration,
+}
+
+impl Delays {
+    /// Starts tracking `now`, for operations with this `timeout`.
+    pub(super) fn new(now: Instant, measured: Range<Instant>, timeout: Duration) -> Delays {
+        // An operation may wait that long for a connection, and then for its reply.
+        let horizon = 3 * timeout;
+        Delays {
+            measured,
+            next_tick: now + TICK,
+            recent: VecDeque::new(),
+            horizon,
+            total: Duration::ZERO,
+        }
+    }
+
+    /// Notes that the generator does `now` what was `expected` earlier. Returns whether that is late.
+    #[inline]
+    pub(super) fn note_action(&mut self, expected: Instant, now: Instant) -> bool {
+        let is_late = now > expected + LATE;
+        if is_late {
+            self.add(expected..now);
+        }
+        is_late
+    }
+
+    /// Notes the generator's periodic work.
+    pub(super) fn note_tick(&mut self, now: Instant) {
+        self.note_action(self.next_tick, now);
+        self.next_tick = now + TICK;
+        while self.recent.pop_front_if(|(delay, _)| delay.end + self.horizon < now).is_some() {}
+    }
+
+    /// Returns for how long the generator was delayed from `start` until `now`.
+    #[inline]
+    pub(super) fn since(&mut self, start: Instant, now: Instant) -> Duration {
+        self.note_action(self.next_tick, now);
+        let Some((last, before_last)) = self.recent.back().filter(|(last, _)| last.end > start)
+        else {
+            return Duration::ZERO;
+        };
+        let (first, before_first) =
+            &self.recent[self.recent.partition_point(|(it, _)| it.end <= start)];
+        (*before_last + (last.end - last.start))
+            .saturating_sub(*before_first + (start - first.start))
+    }
+
+    fn add(&mut self, mut delay: Range<Instant>) {
+        let mut earlier =
+            self.recent.back().map_or(Duration::ZERO, |(last, sum)| *sum + (last.end - last.start));
+        while let Some((last, sum)) = self.recent.pop_back_if(|(last, _)| last.end >= delay.start) {
+            self.total = self.total.saturating_sub(self.measured_part(&last));
+            delay = delay.start.min(last.start)..delay.end.max(last.end);
+            earlier = sum;
+        }
+        self.total += self.measured_part(&delay);
+        self.recent.push_back((delay, earlier));
+    }
+
+    fn measured_part(&self, delay: &Range<Instant>) -> Duration {
+        delay.end.min(self.measured.end) - delay.start.max(self.measured.start)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn delays_that_overlap_count_once_and_only_from_when_an_operation_was_due() {
+        let start = Instant::now();
+        let at = |ms| start + Duration::from_millis(ms);
+        let mut delays = Delays::new(start, at(20)..at(1000), Duration::from_secs(1));
+        assert!(delays.note_action(at(5), at(50)) && !delays.note_action(at(46), at(50)));
+        [50, 60, 74, 184].into_iter().for_each(|ms| delays.note_tick(at(ms)));
+        delays.note_action(at(80), at(184));
+        assert_eq!(delays.total.as_millis(), 30 + 104);
+        assert_eq!(
+            [0, 40, 60, 100, 184].map(|ms| delays.since(at(ms), at(190)).as_millis()),
+            [149, 114, 104, 84, 0]
+        );
+        assert_eq!(
+            delays.since(at(190), at(294)).as_millis(),
+            100,
+            "a reply is read before the next tick"
+        );
+    }
+}

@@ -1,0 +1,212 @@
+//! Decides whether two sides can be compared, for gates and for `compare`: they need the same load and kind of
+//! machine, no gaps in any run, and a baseline that passed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::{Finding, Reason, Ruling, Undecided, Verdict, Waived};
+use itertools::Itertools as _;
+use results::bench::{Bench, Step};
+use results::{RunInfo, Summary};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::plan::bench::Benchmark;
+use crate::plan::suite::Suite;
+
+/// The settings of a load, by their names.
+pub(crate) type Load = BTreeMap<String, String>;
+
+/// The circumstances and the result of one run or round.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Conditions {
+    pub(crate) load: Load,
+    /// `None` for a run of a suite, which does not record it.
+    pub(crate) machine: Option<String>,
+    /// `None` before it has run.
+    network_mode: Option<String>,
+    /// Why it did not pass, as a clause.
+    pub(crate) failure: Option<String>,
+    /// Whether the load generator had no CPU time to spare in some step.
+    is_generator_busy: bool,
+    undecided: Vec<Undecided>,
+    waived: Vec<Waived>,
+}
+
+impl Conditions {
+    /// Describes a benchmark by its `configuration`, before it runs.
+    pub(crate) fn planned(
+        configuration: &BTreeMap<String, String>,
+        machine: Option<String>,
+    ) -> Conditions {
+        let mut load = configuration.clone();
+        load.retain(|key, _| Benchmark::LOAD_KEYS.contains(&key.as_str()));
+        Conditions { load, machine, ..Conditions::default() }
+    }
+
+    /// Describes a suite, before it runs. Its cluster is what a comparison varies.
+    pub(crate) fn of_suite(suite: &Suite) -> Conditions {
+        let mut load = Load::new();
+        let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
+        load.insert("phases".to_owned(), format!("{phases:?}"));
+        flatten("workloads", &to_value(&suite.workloads), &mut load);
+        flatten("faults", &to_value(&suite.faults), &mut load);
+        Conditions { load, ..Conditions::default() }
+    }
+
+    pub(super) fn of_bench(bench: &Bench) -> Conditions {
+        let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
+        let failed =
+            bench.checks.iter().find(|it| !it.is_met).map(|it| it.summary.trim_end_matches('.'));
+        Conditions {
+            network_mode: Some(network_mode(&bench.run)),
+            failure: bench
+                .ruling
+                .is_violated
+                .then(|| format!("a benchmark failed ({})", failed.unwrap_or_default())),
+            is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
+            undecided: bench.ruling.undecided.clone(),
+            waived: bench.ruling.waived.clone(),
+            ..Conditions::planned(&bench.run.configuration, Some(machine.to_owned()))
+        }
+    }
+
+    /// Describes a run of `suite`, or of a plan that cannot be read. Known failures are no failure.
+    pub(super) fn of_run(
+        suite: Option<&Suite>,
+        summary: &Summary,
+        findings: &[Finding],
+    ) -> Conditions {
+        let unlisted = summary.unlisted(findings);
+        let violated = unlisted.iter().find(|it| it.verdict() == Verdict::Invalid);
+        let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unlisted);
+        // A violation leaves other checks undecided, and is compared by itself.
+        undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
+        undecided.extend(late_workload(summary));
+        undecided.extend(suite.is_none().then(|| {
+            Reason::OtherLoad.because("its plan cannot be read, so its load is not known")
+        }));
+        Conditions {
+            network_mode: Some(network_mode(&summary.run)),
+            failure: violated.map(|it| format!("a run violated {}", it.checker)),
+            undecided,
+            waived,
+            ..suite.map(Conditions::of_suite).unwrap_or_default()
+        }
+    }
+
+    /// Adds the names of the steps, for a gate, which compares all of them.
+    pub(crate) fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
+        self.load.insert("rates".to_owned(), names.join(", "));
+        self
+    }
+}
+
+/// Returns what keeps a comparison of these runs from passing. `are_pairs`: the sides alternated.
+pub(crate) fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool) -> Vec<Undecided> {
+    let failure = before.iter().find_map(|it| it.failure.as_ref());
+    let between = [
+        other_load(before, after),
+        other_machine(before, after).filter(|_| !are_pairs),
+        failure.map(|it| Reason::FailedBaseline.because(format!("in the baseline, {it}"))),
+    ];
+    let own = [own_gaps(before, "baseline"), own_gaps(after, "new")];
+    between.into_iter().flatten().chain(own.into_iter().flatten()).collect()
+}
+
+/// Returns the gaps that the waivers of these runs have accepted.
+pub(super) fn waived(before: &[Conditions], after: &[Conditions]) -> Vec<Waived> {
+    let all = before.iter().chain(after).flat_map(|it| &it.waived);
+    all.unique_by(|it| (it.gap.reason, &it.gap.node, &it.waiver)).cloned().collect()
+}
+
+/// Whether a difference in speed may have another cause than the server, given these unwaived gaps.
+pub(super) fn are_incomparable(undecided: &[Undecided]) -> bool {
+    use Reason::{FailedBaseline, LateGenerator, OtherLoad, OtherMachine};
+    undecided
+        .iter()
+        .any(|it| matches!(it.reason, FailedBaseline | LateGenerator | OtherLoad | OtherMachine))
+}
+
+/// Names the first setting that differs between the sides. Each side may have several loads, if the other has the same.
+pub(super) fn other_load(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+    let [old, new] =
+        [before, after].map(|side| side.iter().map(|it| &it.load).collect::<BTreeSet<_>>());
+    let only_old = old.difference(&new).next().zip(new.first());
+    let (old, new) = only_old.or_else(|| old.first().zip(new.difference(&old).next()))?;
+    let key = old.keys().chain(new.keys()).find(|key| old.get(*key) != new.get(*key))?;
+    let [old, new] = [old, new].map(|it| it.get(key).map_or("none", String::as_str));
+    Some(
+        Reason::OtherLoad
+            .because(format!("the baseline had another load: `{key}` was {old}, and is now {new}")),
+    )
+}
+
+fn other_machine(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+    let (old, new) = before.iter().cartesian_product(after).find_map(|(old, new)| {
+        let pairs = [(&old.machine, &new.machine), (&old.network_mode, &new.network_mode)];
+        pairs
+            .into_iter()
+            .find_map(|(old, new)| old.as_ref().zip(new.as_ref()).filter(|(old, new)| old != new))
+    })?;
+    Some(
+        Reason::OtherMachine
+            .because(format!("the baseline ran on {old}, and the new side on {new}")),
+    )
+}
+
+/// Returns the first gap of each reason and node, with the number of runs that have it, and a generator that was the
+/// limit in most runs.
+fn own_gaps(side: &[Conditions], name: &str) -> Vec<Undecided> {
+    let firsts = side.iter().flat_map(|it| &it.undecided).unique_by(|it| (it.reason, &it.node));
+    let counted = firsts.map(|gap| {
+        let has_gap = |run: &&Conditions| {
+            run.undecided.iter().any(|it| (it.reason, &it.node) == (gap.reason, &gap.node))
+        };
+        let (some, all) = (side.iter().filter(has_gap).count(), side.len());
+        gap.clone().preceded_by(&format!("in {some} of {all} {name} runs, "))
+    });
+    let is_limited = side.iter().filter(|it| it.is_generator_busy).count() * 2 > side.len();
+    let detail = format!(
+        "the generator was short of CPU time, so the {name} runs do not measure the server"
+    );
+    counted.chain(is_limited.then(|| Reason::LateGenerator.because(detail))).collect()
+}
+
+/// Reports an open loop that sent over a third of its operations late.
+fn late_workload(summary: &Summary) -> Option<Undecided> {
+    summary.workloads.iter().find_map(|(name, workload)| {
+        let load = workload.load.filter(|it| it.late * 3 > it.due)?;
+        Some(
+            Reason::LateGenerator
+                .because(format!("{name} sent {} of {} operations late", load.late, load.due)),
+        )
+    })
+}
+
+/// Returns the mode without its remark on privileges, as in `namespaces (root)`.
+fn network_mode(run: &RunInfo) -> String {
+    run.network_mode.split(" (").next().unwrap_or_default().to_owned()
+}
+
+fn to_value(settings: &impl Serialize) -> Value {
+    serde_json::to_value(settings).expect("a suite can be serialized")
+}
+
+/// Adds each setting in `value` under its path, such as `workloads[0].rate`.
+pub(crate) fn flatten(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
+    match value {
+        Value::Object(members) => {
+            for (key, inner) in members {
+                flatten(&format!("{path}.{key}"), inner, values);
+            }
+        }
+        Value::Array(items) if items.iter().any(Value::is_object) => {
+            for (index, inner) in items.iter().enumerate() {
+                flatten(&format!("{path}[{index}]"), inner, values);
+            }
+        }
+        _ => {
+            values.insert(path.to_owned(), value.to_string().replace('"', "").replace(',', ", "));
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Derives the violations and the gaps of a comparison.
+
+use checker::{Gap, Reason, Ruling, Undecided, Waiver};
+use itertools::Itertools as _;
+
+use super::{Change, Comparison, Figure, FigureChange, Side, conditions};
+
+/// A latency, or a rate, whose ratio is beyond these is worth more runs, even if that may be chance.
+const LATENCY_RATIO_MAX: f64 = 3.0;
+const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
+/// A list of figures names at most so many.
+const NAMES_MAX: usize = 6;
+
+impl FigureChange {
+    /// Whether the estimate is so bad that a wide interval must not pass for no difference.
+    fn may_be_much_worse(&self) -> bool {
+        let is_latency = self.figure.quantity.is_latency();
+        self.ratio.is_some_and(|it| {
+            if is_latency { it.value > LATENCY_RATIO_MAX } else { it.value < RATE_RATIO_MIN }
+        })
+    }
+}
+
+impl Comparison {
+    /// Compares two sides, and finds what makes their measurements unsound.
+    pub(super) fn checked(before: &Side, after: &Side, pairs: bool) -> Comparison {
+        let mut comparison = Comparison::of(before, after, pairs);
+        let [old, new] = [before, after].map(Side::conditions);
+        comparison.gaps = conditions::gaps(&old, &new, pairs);
+        comparison.waived = conditions::waived(&old, &new);
+        let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), pairs);
+        if (comparison.with_change(Change::Worse).count() > 0)
+            != (undelayed.with_change(Change::Worse).count() > 0)
+        {
+            let worse = names(
+                comparison.with_change(Change::Worse).chain(undelayed.with_change(Change::Worse)),
+            );
+            comparison.gaps.push(Reason::LateGenerator.because(format!(
+                "the generator's delays decide whether these are worse: {worse}"
+            )));
+        }
+        if comparison.lacks_runs() {
+            comparison
+                .gaps
+                .push(Reason::TooFewRuns.because("speed needs at least three runs on each side"));
+        }
+        if !comparison.lacks_latencies
+            && !comparison.figures.iter().any(|it| it.figure.quantity.is_latency())
+        {
+            comparison.gaps.push(Reason::TooFewOperations.because(
+                "no latency was compared, because a median needs 20 operations in each run",
+            ));
+        }
+        for figure in comparison
+            .figures
+            .iter_mut()
+            .filter(|it| it.change == Change::None && it.may_be_much_worse())
+        {
+            figure.change = Change::Unclear;
+        }
+        comparison
+    }
+
+    /// Returns the result. A slower second side is a violation only if the sides are comparable.
+    pub(crate) fn ruling(&self, waivers: &[Waiver]) -> Ruling {
+        let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
+        let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
+        let is_slower = self.with_change(Change::Worse).count() > 0
+            && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
+        let is_violated = is_slower || self.promises.iter().any(|it| it.change == Change::Worse);
+        let mut ruling = Ruling::of(is_violated, gaps, waivers);
+        ruling.waived.extend(self.waived.iter().cloned());
+        ruling
+    }
+
+    fn with_change(&self, change: Change) -> impl Iterator<Item = &Figure> {
+        self.figures.iter().filter(move |it| it.change == change).map(|it| &it.figure)
+    }
+
+    fn lacks_runs(&self) -> bool {
+        self.figures.iter().any(|it| it.ratio.is_none())
+    }
+
+    /// Returns a gap for the properties, and one for the figures, that look worse but may be so by chance.
+    fn unclear(&self) -> impl Iterator<Item = Undecided> {
+        let properties = self
+            .promises
+            .iter()
+            .filter(|it| it.change == Change::Unclear)
+            .map(|it| &it.promise)
+            .join(", ");
+        let details = [
+            ("violated more often, which may be chance", properties),
+            ("much worse, but the runs vary too much", names(self.with_change(Change::Unclear))),
+        ];
+        let details = details.into_iter().filter(|(_, names)| !names.is_empty());
+        details.map(|(how, names)| Reason::Inconclusive.because(format!("{names}: {how}")))
+    }
+
+    /// Returns what was left out of the comparison.
+    fn omissions(&self) -> impl Iterator<Item = String> {
+        let has_gap = self.gaps.iter().any(|it| it.reason == Reason::TooFewRuns);
+        let (cells, missing) = (self.unmatched_cells, names(self.missing_figures.iter()));
+        let omissions = [
+            (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
+            (!missing.is_empty()).then(|| format!("figures that some run lacks: {missing}. A p99 needs 1,000 operations in each run")),
+            (cells > 0).then(|| format!("cells that only one sweep has: {cells}")),
+            self.lacks_latencies.then(|| "latencies, because only some runs measured them from the scheduled start of operations".to_owned()),
+        ];
+        omissions.into_iter().flatten()
+    }
+}
+
+fn names<'f>(figures: impl Iterator<Item = &'f Figure>) -> String {
+    let mut names = figures.map(|it| format!("{} {}", it.of, it.quantity));
+    let shown = names.by_ref().take(NAMES_MAX).join(", ");
+    match names.count() {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
