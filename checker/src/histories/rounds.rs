@@ -9,7 +9,6 @@ use crate::histories::notes::{
 };
 use crate::history::History;
 use crate::operation::Operation;
-use crate::verdict::reason::Reason;
 
 /// The rounds of all keyspaces, in order.
 #[derive(Clone, Debug, Default)]
@@ -68,11 +67,8 @@ impl Rounds {
         }
         let without_local_reads =
             history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect();
-        let partly_readable = history
-            .notes_of::<Limits>()
-            .flat_map(|it| it.undecided)
-            .filter_map(|it| it.node.filter(|_| it.reason == Reason::UnreadableKeys))
-            .collect();
+        let partly_readable =
+            history.notes_of::<Limits>().filter_map(|it| it.partly_readable).collect();
         Rounds { rounds, without_local_reads, partly_readable }
     }
 

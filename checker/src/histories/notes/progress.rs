@@ -96,6 +96,9 @@ pub struct Limits {
     /// A keyspace whose client has no replica reads.
     #[serde(rename = "no local reads", skip_serializing_if = "Option::is_none")]
     pub no_local_reads: Option<String>,
+    /// A node that has answered the final reads of some keys, and kept failing those of others.
+    #[serde(rename = "partly readable", skip_serializing_if = "Option::is_none")]
+    pub partly_readable: Option<String>,
     /// In a history without rounds: the keyspace whose final reads are repeated while data is missing.
     /// `Some(None)` ends that.
     #[serde(

@@ -232,9 +232,14 @@ impl<'p> Rule<'p> {
         let needed = stages.iter().filter(|it| is_needed(it));
         let unanswered: Vec<_> = needed.filter_map(Stage::gap).cloned().collect();
         for stage in &stages {
-            let gaps = stage.last().into_iter().flat_map(Answers::undecided);
-            let gaps = gaps.filter(|it| is_needed(stage) || it.reason == Reason::UnreadableKeys);
-            notes.extend(gaps.map(|it| Limits::from(checker::Gap::from(it)).to_event(0)));
+            for why in stage.last().into_iter().flat_map(Answers::undecided) {
+                let partly_readable =
+                    why.node.clone().filter(|_| why.reason == Reason::UnreadableKeys);
+                if is_needed(stage) || partly_readable.is_some() {
+                    let note = Limits { partly_readable, ..checker::Gap::from(why).into() };
+                    notes.push(note.to_event(0));
+                }
+            }
         }
         let mut isolated =
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());

@@ -72,11 +72,6 @@ fn a_row_and_a_column_make_a_suite_that_can_be_run_by_itself() {
           delete-ratio: 0.0
           lives: 1
           long-values: false
-          checkers:
-          - linearizability
-          - stale-reads
-          - lost-writes
-          - convergence
       clients: 6
       placement: any
       timeout: 1s
