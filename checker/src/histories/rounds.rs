@@ -56,6 +56,10 @@ impl Rounds {
                     rounds.iter_mut().rfind(|it| it.note.keyspace == result.keyspace)
             {
                 last.comparison = Some((event.time, result));
+            } else if let Some(keyspace) = Limits::from_event(event).and_then(|it| it.starved_round)
+                && let Some(last) = rounds.iter_mut().rfind(|it| it.note.keyspace == keyspace)
+            {
+                last.note.due = last.began + 1;
             }
             rounds.extend(next.map(|note| RecordedRound {
                 note,

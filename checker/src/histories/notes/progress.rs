@@ -99,6 +99,9 @@ pub struct Limits {
     /// A node that has answered the final reads of some keys, and kept failing those of others.
     #[serde(rename = "partly readable", skip_serializing_if = "Option::is_none")]
     pub partly_readable: Option<String>,
+    /// A keyspace whose latest round was not due after all, because the machine starved the nodes during it.
+    #[serde(rename = "starved round", skip_serializing_if = "Option::is_none")]
+    pub starved_round: Option<String>,
     /// In a history without rounds: the keyspace whose final reads are repeated while data is missing.
     /// `Some(None)` ends that.
     #[serde(

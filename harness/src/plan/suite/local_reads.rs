@@ -31,7 +31,8 @@ mod tests {
     fn parse(target: &str, options: &str, rest: &str) -> Result<Suite, String> {
         let text = format!(
             "suite: s\ncluster: {{ nodes: 3, target: {{ start: [x], client: s3, {target} }} }}\n\
-             workloads: [{{ workload: {{ register: {{ {options} }} }}, clients: 1 }}]\n{rest}"
+             workloads: [{{ workload: {{ register: {{ {options} }} }}, clients: 1 }}]\n\
+             phases: {{ warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s }}\n{rest}"
         );
         Suite::parse("suite.yaml", &text).map_err(|it| it.to_string())
     }

@@ -187,6 +187,9 @@ kept:
   - MembershipCommands.leave|min-members
   - NodeRole.clients|depends-on|faults|job|may-exit|nodes|restart|stop-signal|stop-timeout
   - Quorums.rate
+  - Workload.counter|lock|log|queue|unique-ids|watch.checkers
+  # If these name `convergence`, the client must also have local reads.
+  - Workload.cas-register|mv-register|register|set.checkers
 
 # Keys with a default that no single value expresses.
 unwritable:

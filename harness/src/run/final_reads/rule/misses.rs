@@ -19,6 +19,8 @@ pub(super) struct Misses {
     pub(super) keys: Vec<(String, u64)>,
     /// Whether data is missing that no key is named for. Only the latest round shows that.
     pub(super) lacks_data: bool,
+    /// Whether an obligation on a key is violated.
+    pub(super) is_violated: bool,
     /// Whether an obligation that is not violated has held and then failed.
     pub(super) went_back: bool,
     /// A key whose copies have different values.
@@ -44,6 +46,7 @@ impl Misses {
             obligations.extend(equal);
         }
         for Obligation { key, status, went_back, .. } in obligations {
+            misses.is_violated |= status == Status::Violated;
             misses.went_back |= went_back && status != Status::Violated;
             // A sample says nothing new about the other keys, and a round of all keys follows it.
             if let Status::Pending { due } = status
@@ -84,7 +87,7 @@ fn undecided_obligations(
     kind: RoundKind,
 ) -> Vec<Obligation> {
     let mut obligations = required.evaluate(cx.history, kind);
-    let is_open = |it: &Obligation| it.went_back || matches!(it.status, Status::Pending { .. });
+    let is_open = |it: &Obligation| it.went_back || it.status != Status::Met;
     if kind == RoundKind::Ordinary && obligations.iter().any(is_open) {
         let local = required.evaluate(cx.history, RoundKind::Local).into_iter();
         let violated: BTreeSet<_> =

@@ -152,7 +152,7 @@ impl<'p> Rule<'p> {
         for (load, subject) in self.subjects.iter().enumerate() {
             let latest = cx.rounds_of(subject).map(|it| it.note.reads).max().unwrap_or_default();
             for stage in self.stages(&cx, subject, kinds.iter().filter(|it| **it >= latest)) {
-                if let Some(note) = stage.withdrawal() {
+                if let Some(note) = stage.withdrawal().or_else(|| stage.postponement(now)) {
                     return Action::Record(vec![note.to_event(0)]);
                 }
                 if stage.needs_repair() {

@@ -1,6 +1,7 @@
 //! A stage: the rounds of one kind for one workload, and when they end.
 //!
 //! - A miss is pending until it is due, and is read again meanwhile. A miss that is due is a violation.
+//! - A starved round of ordinary reads is not due for what the copies show.
 //! - A node that the stage needs and that does not answer is asked again until its time is over.
 //! - The stage ends when everything else holds in three consecutive rounds that read every key.
 //! - A copy that went back may be resynchronizing. It must hold in more rounds, once it is due.
@@ -17,7 +18,7 @@ use workloads::Invocation;
 use super::answers::{Answers, Gap};
 use super::deadlines::{Due, Recovery, nanos};
 use super::misses::Misses;
-use super::{Context, Request, Subject, Wait};
+use super::{Context, Now, Request, Subject, Wait};
 use crate::plan::seed::Seed;
 use crate::run::clients::local_reads;
 
@@ -30,6 +31,8 @@ const SAMPLE_KEYS: usize = 64;
 const PAUSE: u64 = nanos(Duration::from_millis(100));
 /// The longest mean pause between the rounds after a copy went back.
 const PAUSE_AFTER_GOING_BACK_MAX: u64 = nanos(Duration::from_secs(1));
+/// Less lost time makes no request between nodes time out.
+const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct Stage<'a> {
     cx: &'a Context<'a>,
@@ -317,6 +320,20 @@ impl<'a> Stage<'a> {
             self.cx.isolated_reads.is_none() && self.rounds.iter().any(|it| it.has_disowned);
         let replicas = self.subject.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
         Some(local_reads::unowned_answers(keyspace, copies, replicas))
+    }
+
+    /// Returns the note that makes the latest round not due, if its ordinary reads have missed what the copies
+    /// show, and the machine starved the nodes meanwhile. They may then have marked each other down.
+    pub(super) fn postponement(&self, now: Now) -> Option<Limits> {
+        let keyspace = self.subject.keyspace();
+        let round = self.last()?.round;
+        let lost = nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
+        let is_excused = self.kind == RoundKind::Ordinary
+            && self.misses.is_violated
+            && round.is_due()
+            && !self.cx.rounds.lacks_local_reads(keyspace)
+            && lost >= STARVATION_MIN.max((now.time - round.began) / 4);
+        is_excused.then(|| Limits { starved_round: Some(keyspace.to_owned()), ..Limits::default() })
     }
 
     /// Whether copies differ by an indeterminate update that has appeared since the last repair.

@@ -125,6 +125,18 @@ fn a_hung_or_crashed_node_hides_no_loss_and_a_crash_is_not_waited_for() {
 }
 
 #[test]
+fn a_miss_in_a_starved_round_of_ordinary_reads_is_read_again() {
+    let mut scenario = registers(&[write(0, 1, [0; 3])]);
+    scenario.server.nodes[0].cache = QUIESCE + 2;
+    check(&scenario, Verdict::Invalid);
+    // The stall begins after the first read of the round that is due.
+    scenario.stall = QUIESCE + 1..QUIESCE + 500;
+    check(&scenario, Verdict::Valid);
+    scenario.server.nodes[0].cache = NEVER / 2;
+    check(&scenario, Verdict::Invalid);
+}
+
+#[test]
 fn each_hung_node_has_its_own_gaps() {
     let mut scenario = Scenario { checkers: &["stale-reads"], ..registers(&[write(0, 1, [0; 3])]) };
     scenario.server.nodes[1..].iter_mut().for_each(|it| it.hangs = 0..NEVER);
