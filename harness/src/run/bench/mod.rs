@@ -112,14 +112,17 @@ impl Session {
                 conclusion.add(Err(Reason::NodeRestarted.because(detail).on(name)));
             }
         }
+        let mut crashes = cluster.crashes()?;
+        cluster.stop_with_assertions().await?;
+        crashes.extend(cluster.crashes()?);
+        cluster.take_unclean_shutdowns().into_iter().for_each(|it| conclusion.add(Err(it)));
         let mut fail = |summary| conclusion.checks.push(Check::failed(summary));
-        for crash in cluster.crashes()? {
+        for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
         }
         if let Some(line) = search_logs(&cluster, directory, &mut |_| Ok(()))?.first() {
             fail(format!("A line of a log matches `fail-on-log`: {line}"));
         }
-        cluster.stop().await?;
         Ok(conclusion)
     }
 
