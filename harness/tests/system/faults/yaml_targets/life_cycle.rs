@@ -213,7 +213,8 @@ fn a_session_can_kill_and_heal_a_node_between_two_restarts() {
 schism ctl kill n1; schism ctl status | grep down; : >done; schism ctl heal; : >healed",
     );
     let mut command = here.command("up suite.yaml --no-workload -- timeout 60 ./steps");
-    let output = expect(command.env("SCHISM_SOCKETS", here.path("sockets")), 0).both();
+    let output = expect(command.env("SCHISM_SOCKETS", here.path("sockets")), 1).both();
+    assert_has(&output, "exited with code 4");
     assert!(here.path("healed").exists(), "{output}");
 }
 
