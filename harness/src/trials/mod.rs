@@ -29,9 +29,14 @@ use crate::plan::{Plan, references};
 
 /// Writes a suite or a plan to `path`, and creates its directory.
 pub(crate) fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
-    let write = || -> Result<()> {
+    write_text(&references::to_yaml(value)?, path)
+}
+
+/// Writes `text` to `path`, and creates its directory.
+fn write_text(text: &str, path: &Path) -> Result<()> {
+    let write = || {
         fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
-        Ok(fs::write(path, references::to_yaml(value)?)?)
+        fs::write(path, text)
     };
     write().with_context(|| format!("failed to write {}", path.display()))
 }

@@ -10,8 +10,9 @@ use anyhow::{Context, Result, ensure};
 use serde_yaml::Value;
 
 use super::executor::Job;
-use super::write_yaml;
+use super::{write_text, write_yaml};
 use crate::plan::Plan;
+use crate::plan::suite::store_options::to_yaml_without_ignored;
 use crate::plan::suite::{ClusterSpec, Suite};
 use crate::plan::targets::{Capability, Description, TargetSpec};
 
@@ -84,7 +85,7 @@ impl Subject {
         );
         suite.cluster = changed;
         match &mut document {
-            Document::Suite(suite) => write_yaml(suite, &copy),
+            Document::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy),
             Document::Plan(plan) => write_yaml(plan, &copy),
             Document::Benchmark(suite, file) => {
                 file["cluster"] = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
