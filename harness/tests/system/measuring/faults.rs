@@ -168,3 +168,19 @@ fn a_spike_finds_the_planted_metastable_failure_and_the_store_recovers_from_it()
         .remove(Period::After as usize);
     assert!(after.duration_ms == 20_000 && after.unsuccessful * 10 < after.due, "{after:?}");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_that_crashes_at_shutdown_fails_its_benchmark() {
+    require::target(&["python3"]);
+    let scratch = Scratch::new();
+    scratch.write("b.yaml", include_str!("../../../benches/gate/bench.yaml"));
+    let server = include_str!("../../../benches/gate/known_delay.py");
+    for (handler, code) in [("os._exit(0)", 0), ("os.abort()", 1)] {
+        let head =
+            format!("import os, signal\nsignal.signal(signal.SIGTERM, lambda *_: {handler})\n");
+        scratch.write("known_delay.py", &(head + server));
+        let output = scratch.schism("bench b.yaml --rates 20 --duration 200ms --timeout 1m", code);
+        assert_eq!(output.contains("Node n1 exited unexpectedly"), code == 1, "{output}");
+    }
+}
