@@ -6,6 +6,7 @@ mod elections;
 mod evidence;
 mod final_reads;
 mod leaderless;
+mod load;
 pub(crate) mod own_checkers;
 mod recovery;
 mod servers;
