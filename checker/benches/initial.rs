@@ -33,7 +33,7 @@ fn seconds(edn: &[u8], is_initial_unknown: bool) -> f64 {
     let history = History::read(edn, &Options::default()).expect("it is a history");
     let terms = Terms { is_initial_unknown, ..Terms::default() };
     let findings = check_all(&history, &for_history(&history, &terms));
-    assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict())), Verdict::Invalid);
+    assert_eq!(Verdict::worst(findings.iter().map(checker::Finding::verdict)), Verdict::Invalid);
     cpu_seconds() - before
 }
 

@@ -193,6 +193,6 @@ fn check(property: &str, file: &str) {
         _ => vec![property.parse::<Property>().unwrap().checker(&terms)],
     };
     let findings = checker::check_all(&history, &checkers);
-    let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+    let verdict = Verdict::worst(findings.iter().map(checker::Finding::verdict));
     println!("{verdict} {}", start.elapsed().as_secs_f64());
 }

@@ -265,7 +265,7 @@ impl Node {
             tokio::select! {
                 () = shutdown => {}
                 // The others refuse a member that has left, too.
-                why = peers.outdated() => outdated = Some(why).filter(|_| !maps.has_left()),
+                why = peers.outdated() => outdated = (!maps.has_left()).then_some(why),
                 why = maps.ended() => end = Some(why),
             }
             draining.cancel();

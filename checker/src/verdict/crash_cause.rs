@@ -44,7 +44,7 @@ impl<'a> CrashCause<'a> {
 
     /// Returns the status with the fatal message.
     pub fn exit(self) -> String {
-        let message = self.message.map(|it| format!("{BEFORE_MESSAGE}{it}")).unwrap_or_default();
+        let message = self.message.map_or_default(|it| format!("{BEFORE_MESSAGE}{it}"));
         format!("{}{message}", self.status)
     }
 

@@ -80,7 +80,7 @@ impl Ruling {
             match gap {
                 Gap::Scope(what) => not_checked.push(what),
                 Gap::Undecided(gap) => match waivers.iter().find(|it| it.covers(&gap)) {
-                    Some(waiver) => waived.push(Waived { gap, waiver: waiver.reason.clone() }),
+                    Some(it) => waived.push(Waived { gap, waiver: it.reason.clone() }),
                     None => undecided.push(gap),
                 },
             }

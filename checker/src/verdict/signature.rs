@@ -75,7 +75,7 @@ impl fmt::Display for Signature {
 impl Finding {
     /// Returns the facts of each anomaly. Without the `history`, some causes and nodes are unknown.
     pub fn occurrences(&self, history: Option<&History>) -> Vec<Occurrence> {
-        let notes = history.map(History::nemesis).unwrap_or_default().iter();
+        let notes = history.map_or_default(History::nemesis).iter();
         let crashes: Vec<_> =
             notes.filter_map(|it| Some((it.time, Crash::from_event(it)?))).collect();
         // Its checker reports each crash of the history, in order.

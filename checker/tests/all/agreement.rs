@@ -48,7 +48,7 @@ fn a_history_is_judged_as_its_keys_are_in_files_of_their_own() {
             judge.check(&History::from_events(events).expect("a key is a history"))
         });
         let whole = judge.check(&whole);
-        let worst = Verdict::worst(apart.iter().map(|finding| finding.verdict()));
+        let worst = Verdict::worst(apart.iter().map(checker::Finding::verdict));
         assert_eq!(whole.verdict(), worst, "seed {seed}: {}", whole.summary);
         let mut names: Vec<String> = whole.anomalies.iter().map(|it| it.name.clone()).collect();
         let parts = apart.iter().flat_map(|finding| &finding.anomalies);

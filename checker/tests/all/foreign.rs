@@ -26,7 +26,7 @@ fn terms() -> Terms {
 
 pub(crate) fn verdict(history: &History) -> Verdict {
     Verdict::worst(
-        check_all(history, &for_history(history, &terms())).iter().map(|it| it.verdict()),
+        check_all(history, &for_history(history, &terms())).iter().map(checker::Finding::verdict),
     )
 }
 

@@ -34,7 +34,7 @@ fn told(history: &History) -> String {
             Outcome::Fail => "fail".to_owned(),
             Outcome::Info => "info".to_owned(),
         };
-        let error = o.error.as_deref().map(|why| format!(", {why}")).unwrap_or_default();
+        let error = o.error.as_deref().map_or_default(|why| format!(", {why}"));
         format!("{} {} {key} {} -> {ended}{error}", o.process, o.f, o.argument)
     };
     history.operations().iter().map(line).collect::<Vec<_>>().join("\n")

@@ -329,6 +329,6 @@ fn a_register_with_compare_and_set_and_delete_gets_a_verdict() {
         let history = History::parse(events.concat().join("\n").as_bytes()).unwrap();
         let checkers = checker::for_history(&history, &checker::Terms::default());
         let findings = checker::check_all(&history, &checkers);
-        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict())), verdict, "{findings:?}");
+        assert_eq!(Verdict::worst(findings.iter().map(Finding::verdict)), verdict, "{findings:?}");
     }
 }

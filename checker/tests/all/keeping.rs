@@ -166,7 +166,7 @@ fn story(used: Use, seed: u64) -> History {
 }
 
 fn shown(operation: &Operation) -> Vec<Value> {
-    operation.reply().map(members).unwrap_or_default()
+    operation.reply().map_or_default(members)
 }
 
 fn shows(operation: &Operation, value: &Value) -> bool {

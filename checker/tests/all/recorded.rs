@@ -69,7 +69,7 @@ fn every_recorded_history_is_judged_as_its_name_says() {
     for path in files {
         let (name, verdict) = named(&path);
         let findings = judge(&name, &load(&path));
-        let worst = Verdict::worst(findings.iter().map(|finding| finding.verdict()));
+        let worst = Verdict::worst(findings.iter().map(Finding::verdict));
         assert_eq!(worst.to_string(), verdict, "{name}:\n{}", told(&findings));
         for finding in findings {
             let shown = !finding.anomalies.is_empty();
@@ -96,7 +96,7 @@ fn renaming_changes_no_verdict_and_is_done_once() {
         let history = load(&path);
         let renamed = canonical::rename(&history);
         let verdicts = |history: &History| -> Vec<Verdict> {
-            judge(&name, history).iter().map(|finding| finding.verdict()).collect()
+            judge(&name, history).iter().map(Finding::verdict).collect()
         };
         assert_eq!(verdicts(&history), verdicts(&renamed), "{name}");
         assert_eq!(canonical::rename(&renamed), renamed, "{name}");

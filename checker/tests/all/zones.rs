@@ -373,7 +373,7 @@ fn registers_are_judged_as_by_every_order() {
 pub(crate) fn shorthand(text: &str) -> History {
     let words: Vec<&str> = text.split_whitespace().collect();
     let mut events = Vec::new();
-    for (process, operation) in words.chunks_exact(2).enumerate() {
+    for (process, operation) in words.as_chunks::<2>().0.iter().enumerate() {
         let (f, argument, reply) = deed(operation[0]);
         let (begin, rest) = operation[1].split_at(operation[1].find(['-', '!']).expect("a span"));
         let line = |text: &str| text.parse::<u64>().expect("a line");

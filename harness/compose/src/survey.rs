@@ -154,9 +154,7 @@ impl Survey {
         let all = Service::all(&self.project, &self.config);
         let cluster = match subject {
             Subject::OwnTests => Vec::new(),
-            Subject::Application(_) => {
-                Database::find(&all).map(|it| it.services).unwrap_or_default()
-            }
+            Subject::Application(_) => Database::find(&all).map_or_default(|it| it.services),
             Subject::Database(_) | Subject::UnknownServers { .. } => self.options.servers.clone(),
         };
         let is_member = |it: &Container| cluster.contains(&it.service);

@@ -91,7 +91,7 @@ impl Report {
     }
 
     pub(crate) fn known_lines(&self) -> Vec<String> {
-        self.known().map(|it| it.lines()).unwrap_or_default()
+        self.known().map_or_default(|it| it.lines())
     }
 
     /// Returns the entries that would list the violations, if there are any.

@@ -133,7 +133,7 @@ impl Footprint {
     fn inspect_disk(&mut self, data: &DataDirectory, has_restarted: bool) -> (Vec<PathBuf>, bool) {
         let entries = walk(data.path(), DATA_ENTRIES_MAX, |_| true);
         // A log that gets an fsync is a write-ahead log, whatever it looks like.
-        let operations = data.mounted().map(|it| it.observer.shapes()).unwrap_or_default();
+        let operations = data.mounted().map_or_default(|it| it.observer.shapes());
         let mut synced = operations.lines().filter_map(|it| it.strip_prefix("fsync "));
         let mut is_active =
             entries.len() == DATA_ENTRIES_MAX || synced.any(|it| is_named(it.as_ref(), &LOG_NAME));

@@ -73,7 +73,7 @@ fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
 
 fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let (matrix, mut numbers) = select(arguments)?;
-    let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
+    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
     if numbers.is_empty() {
         return Err(Failure::usage(anyhow::anyhow!(

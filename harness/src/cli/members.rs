@@ -279,7 +279,7 @@ fn fields(row: &Reply) -> Option<BTreeMap<String, &Reply>> {
     match row {
         Reply::Map(pairs) => pairs.iter().map(|(it, value)| Some((name(it)?, value))).collect(),
         Reply::Array(flat) => {
-            flat.chunks_exact(2).map(|it| Some((name(&it[0])?, &it[1]))).collect()
+            flat.as_chunks().0.iter().map(|[key, value]| Some((name(key)?, value))).collect()
         }
         _ => None,
     }

@@ -131,7 +131,7 @@ fn run_cells(
     let grid = grid(arguments, faults).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
-    let name = arguments.file.as_ref().map(|it| it.display().to_string()).unwrap_or_default();
+    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     let verdict = add_cases(reporter, &name, &sweep, &runner.home);
     if sweep.runs > 0 {
         let scope = runner.executor.scope();

@@ -29,8 +29,7 @@ impl OnDisk {
             let remedy =
                 remedy(cluster, node, written_instead.as_deref().or(written_elsewhere.as_deref()));
             if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?) {
-                let instead =
-                    written_elsewhere.map(|it| format!(", but wrote {it}")).unwrap_or_default();
+                let instead = written_elsewhere.map_or_default(|it| format!(", but wrote {it}"));
                 unused.push(format!(
                     "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
                      {remedy}. For a server without files, use `kill`"

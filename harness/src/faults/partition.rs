@@ -142,8 +142,7 @@ impl Fault for Partition {
                 .suite
                 .cluster
                 .keyspace_api()
-                .map(|it| it.primaries(&configuration, key))
-                .unwrap_or_default();
+                .map_or_default(|it| it.primaries(&configuration, key));
             return vec![scene.whole(Act::Partition(spec.direction.between(&alone, &all)))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {

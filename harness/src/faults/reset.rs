@@ -98,8 +98,7 @@ impl Fault for Reset {
     }
 
     fn describe(act: &ResetAct) -> String {
-        describe_links(&act.links)
-            + &act.port.map(|port| format!(", port {port}")).unwrap_or_default()
+        describe_links(&act.links) + &act.port.map_or_default(|port| format!(", port {port}"))
     }
 
     fn action(act: ResetAct) -> impl Executable {

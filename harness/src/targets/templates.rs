@@ -205,7 +205,7 @@ fn describe_error(
 ) -> String {
     let known = TEMPLATE_NAMES.join(", ");
     let template = environment.template_from_str(text);
-    let named = template.map(|it| it.undeclared_variables(false)).unwrap_or_default();
+    let named = template.map_or_default(|it| it.undeclared_variables(false));
     let mut unknown: Vec<&String> = named
         .iter()
         .filter(|name| variables.get_attr(name).is_ok_and(|it| it.is_undefined()))
@@ -214,7 +214,7 @@ fn describe_error(
     if let Some(name) = unknown.first().filter(|_| !is_beyond_limits(error)) {
         return format!("there is no value `{name}`; there are {known}");
     }
-    let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();
+    let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
     format!(
         "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
         error.kind(),

@@ -61,7 +61,7 @@ impl<R: Read> Masked<R> {
 impl<R: Read> Read for Masked<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.unread.fill_buf()?.is_empty() {
-            self.unread = Cursor::new(self.next_chunk()?.map(|it| it.masked).unwrap_or_default());
+            self.unread = Cursor::new(self.next_chunk()?.map_or_default(|it| it.masked));
         }
         self.unread.read(buffer)
     }

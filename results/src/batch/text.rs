@@ -37,7 +37,7 @@ impl Report {
         let mut blocks = vec![format!("{word} {}\n{remarks}", self.numbers())];
         if !self.suites.is_empty() {
             let (table, more) = self.table();
-            blocks.push(table.text() + &more.map(|more| more + "\n").unwrap_or_default());
+            blocks.push(table.text() + &more.map_or_default(|more| more + "\n"));
         }
         let scope = self.scope_lines();
         for lines in [scope.checked, self.exercised(), scope.waived, scope.not_checked, scope.known]

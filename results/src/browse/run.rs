@@ -124,12 +124,12 @@ impl ListedRun {
 
     /// Returns the kinds of its faults.
     pub(super) fn kinds(&self) -> String {
-        self.figures.as_ref().map(|it| it.kinds.join(", ")).unwrap_or_default()
+        self.figures.as_ref().map_or_default(|it| it.kinds.join(", "))
     }
 
     /// Returns all that a search for text looks at, in lower case.
     pub(super) fn text(&self) -> String {
-        let seed = self.seed.map(|seed| seed.to_string()).unwrap_or_default();
+        let seed = self.seed.map_or_default(|seed| seed.to_string());
         let (anomalies, notes) = (self.anomalies.join("\n"), self.notes.join("\n"));
         let names = self.anomaly_names();
         let ListedRun { path, suite, .. } = self;

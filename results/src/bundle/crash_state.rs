@@ -25,10 +25,7 @@ impl CrashBundle {
         let mut inputs = Inputs::new(&directory, Some(working_directory), includes)?;
         inputs.packs_programs = true;
         let mut bundle = Bundle::new(saved, includes);
-        bundle.add_recorded(
-            &directory,
-            &load_info(&directory).map(|it| it.nodes).unwrap_or_default(),
-        );
+        bundle.add_recorded(&directory, &load_info(&directory).map_or_default(|it| it.nodes));
         Ok(CrashBundle { directory, bundle, inputs })
     }
 

@@ -63,7 +63,7 @@ impl Inputs {
         let bundle = Bundle::root_of(run);
         let root = bundle.as_deref().or(working_directory.filter(|it| it.is_dir()));
         let root = root.unwrap_or(Path::new("."));
-        let mut paths = bundle.as_deref().map(layout::packed_inputs).unwrap_or_default();
+        let mut paths = bundle.as_deref().map_or_default(layout::packed_inputs);
         paths.extend(includes.iter().map(|it| normalize(it)));
         let mut inputs = Inputs {
             root: root.canonicalize().map_err(|error| refused("open", root, error))?,

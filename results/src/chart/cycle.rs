@@ -111,8 +111,8 @@ impl Card {
         Card {
             class,
             name: member.name.clone(),
-            note: member.operation.map(note).unwrap_or_default(),
-            steps: member.operation.map(steps).unwrap_or_default(),
+            note: member.operation.map_or_default(note),
+            steps: member.operation.map_or_default(steps),
             tooltip: member.operation.map(super::interval::told),
         }
     }

@@ -148,7 +148,7 @@ fn label(row: &Row<'_>) -> String {
     if words.chars().count() > LONGEST_LABEL {
         words = words.chars().take(LONGEST_LABEL - 1).chain(['…']).collect();
     }
-    let node = row.operation.node.as_deref().map(|node| format!(" @{node}")).unwrap_or_default();
+    let node = row.operation.node.as_deref().map_or_default(|node| format!(" @{node}"));
     format!("{} {words}{node}", row.name).trim_start().to_owned()
 }
 

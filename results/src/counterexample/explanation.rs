@@ -21,7 +21,7 @@ pub(crate) fn extent(
     let contexts = shown.iter().filter_map(|it| KeyContext::find(contexts, it.anomaly));
     let worst_first =
         contexts.sorted_by_key(|it| !it.is_gone_everywhere()).find_map(KeyContext::headline);
-    worst_first.map(|it| format!(" {it}")).unwrap_or_default()
+    worst_first.map_or_default(|it| format!(" {it}"))
 }
 
 /// Returns a sentence that explains the verdict. If it is invalid, the sentence names the first anomalies.

@@ -77,7 +77,7 @@ impl RunEvents<'_> {
         let mut anchors = moments(anomaly);
         anchors.extend(self.crash_time(anomaly));
         let context = self.context_of(anomaly);
-        let additions = context.as_ref().map(KeyContext::additions).unwrap_or_default();
+        let additions = context.as_ref().map_or_default(KeyContext::additions);
         anchors.extend(additions.iter().filter_map(|(_, it)| it.ended).map(u64::cast_signed));
         // The lines of one burst have the same distance, so a stack trace keeps its first lines.
         let distance =
@@ -124,7 +124,7 @@ impl RunEvents<'_> {
     ) -> (Window, Vec<(&'a str, &'a Operation)>) {
         let mut window = filter.counterexample.as_ref().and_then(|it| self.window_of(it));
         let context = filter.counterexample.as_ref().and_then(|it| self.context_of(it));
-        let mut witness = filter.counterexample.as_ref().map(named).unwrap_or_default();
+        let mut witness = filter.counterexample.as_ref().map_or_default(named);
         for addition in context.iter().flat_map(KeyContext::additions) {
             witness.push(addition);
         }
@@ -234,9 +234,8 @@ fn add_operation(
     };
     add(operation.began, format!("{name} begins: {key} {}", wording::request(operation)));
     if let Some(ended) = operation.ended {
-        let error = operation.error.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-        let replicas =
-            trace.map(|it| format!(" [{}]", it.describe_responses())).unwrap_or_default();
+        let error = operation.error.as_ref().map_or_default(|it| format!(" ({it})"));
+        let replicas = trace.map_or_default(|it| format!(" [{}]", it.describe_responses()));
         add(
             ended,
             format!("{name} ends: {key} {}{error}{replicas}", wording::operation(operation)),

@@ -52,7 +52,7 @@ impl KnownOutcome {
         let mut outcome =
             KnownOutcome::new(best, entries.iter().filter(|it| !it.is_cause()), count)?;
         outcome.conclusion =
-            best.max(Verdict::worst(outcome.unlisted(findings).iter().map(|it| it.verdict())));
+            best.max(Verdict::worst(outcome.unlisted(findings).iter().map(Finding::verdict)));
         Some(outcome)
     }
 

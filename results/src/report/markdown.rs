@@ -108,7 +108,7 @@ pub(crate) fn anomaly_section(found: &Found<'_>, summary: &Summary) -> String {
         Some(cycle) => head + &table + &edge_list(&cycle, &cycle::conclusion(anomaly, faults)),
         None => format!("{head}{table}\n{}\n", escape(&explanation::because(anomaly, faults))),
     };
-    proof + &KeyContext::find(&summary.contexts, anomaly).map(context_section).unwrap_or_default()
+    proof + &KeyContext::find(&summary.contexts, anomaly).map_or_default(context_section)
 }
 
 fn context_section(context: &KeyContext) -> String {

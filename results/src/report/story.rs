@@ -155,7 +155,7 @@ impl<'a> Delivery<'a> {
         let write = self.missed_write(&operations, run);
         let trace = write.and_then(|it| run.request_trace(it));
         let events = self.events(run);
-        let mut steps = self.outage.map(outage_steps).unwrap_or_default();
+        let mut steps = self.outage.map_or_default(outage_steps);
         for event in &events {
             steps.push(StoryStep { time: event.time, text: format!("{} {event}.", event.node) });
         }

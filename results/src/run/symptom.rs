@@ -49,7 +49,7 @@ impl Symptom {
         history: Option<&History>,
         known: Option<&KnownOutcome>,
     ) -> Vec<Symptom> {
-        let faults = history.map(History::faults).unwrap_or_default();
+        let faults = history.map_or_default(History::faults);
         let mut symptoms = Vec::<Symptom>::new();
         let mut places = std::collections::BTreeMap::new();
         for (first, finding) in findings.iter().enumerate() {

@@ -37,7 +37,7 @@ pub struct NormalizedFindings {
 impl NormalizedFindings {
     /// Returns version 1 of the form. Version 2 is a [`Snapshot`](crate::Snapshot).
     pub fn v1(findings: &[Finding]) -> NormalizedFindings {
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         // Self-checks depend on the machine's load, so they appear only where they decide the verdict.
         let is_included = |it: &&Finding| {
             !is_passed_self_check(it)

@@ -26,7 +26,7 @@ impl<'s> Detail<'s> {
             cell,
             properties: property_table(cell),
             clients: cell.client_table(samples),
-            charts: measured.map(charts).unwrap_or_default(),
+            charts: measured.map_or_default(charts),
             has_closed_form: measured.is_some_and(|it| !it.closed_form.is_empty()),
         }
     }

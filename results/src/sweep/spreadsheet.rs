@@ -57,7 +57,7 @@ fn of_cell(cell: &Cell, properties: &BTreeSet<&str>) -> Vec<String> {
 }
 
 fn optional(value: Option<impl ToString>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
+    value.map_or_default(|value| value.to_string())
 }
 
 /// Puts an apostrophe where a spreadsheet would begin a formula. That is also after a semicolon or a tab, which

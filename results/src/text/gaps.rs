@@ -25,7 +25,7 @@ fn advice(
 /// Returns a line for each reason of `undecided`: its remedy, and then its waiver.
 pub fn remedies(undecided: &[Undecided], syntax: WaiverSyntax) -> Vec<String> {
     let line = |(reason, waiver): (Reason, Option<String>)| {
-        let waiver = waiver.map(|it| format!(" Or accept the gap with: {it}")).unwrap_or_default();
+        let waiver = waiver.map_or_default(|it| format!(" Or accept the gap with: {it}"));
         format!("Remedy for {reason}: {}{waiver}", reason.remedy())
     };
     advice(undecided, syntax).map(line).collect()

@@ -189,7 +189,7 @@ pub(crate) fn description(fault: &FaultWindow) -> String {
 /// Formats the values that an update had read and replaced: ` over {3 12}`.
 fn over(operation: &Operation) -> String {
     let read = operation.replaced().and(operation.reply());
-    read.map(|read| format!(" over {}", value(read))).unwrap_or_default()
+    read.map_or_default(|read| format!(" over {}", value(read)))
 }
 
 /// Returns whether the function returns data, as opposed to a mere acknowledgement.

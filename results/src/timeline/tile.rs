@@ -65,7 +65,7 @@ impl Tile {
             classes: classes.into_iter().flatten().join(" "),
             label: shorten(&text, LABEL_MAX),
             key: shorten(operation.key.as_deref().unwrap_or_default(), KEY_MAX),
-            name: role.map(|role| role.name.clone()).unwrap_or_default(),
+            name: role.map_or_default(|role| role.name.clone()),
             details: details.map(|line| shorten(&line, DETAIL_MAX)).join("\n"),
         }
     }

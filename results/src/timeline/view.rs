@@ -69,7 +69,7 @@ impl Start {
 
 /// Returns the relative URL of the operations on `key`, from `line` on.
 pub(super) fn link(key: &str, line: Option<usize>) -> String {
-    let key = Some(("key", key.to_owned())).filter(|_| !key.is_empty());
+    let key = (!key.is_empty()).then_some(("key", key.to_owned()));
     let pairs = key.into_iter().chain(line.map(|line| ("line", line.to_string())));
     format!("?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish())
 }

@@ -343,7 +343,7 @@ mod tests {
     fn disjoint() -> impl Strategy<Value = Vec<(u8, u8)>> {
         prop::collection::btree_set(any::<u8>(), 0..24).prop_map(|cuts| {
             let cuts: Vec<u8> = cuts.into_iter().collect();
-            cuts.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect()
+            cuts.as_chunks().0.iter().map(|&[start, end]| (start, end)).collect()
         })
     }
 

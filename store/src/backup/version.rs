@@ -33,7 +33,7 @@ pub(crate) fn restored(
     tombstone: Option<&Record>,
 ) -> Option<Record> {
     let (node, nonce, value) = (writer(), nonce(archive), Some(values.first()?.clone()));
-    let context = tombstone.map(Record::context).unwrap_or_default();
+    let context = tombstone.map_or_default(Record::context);
     let writes = values.iter().enumerate().map(|(at, it)| (actor(archive, at), Some(it.clone())));
     Some(match kind {
         Kind::Register | Kind::Lww if values.len() > 1 => return None,

@@ -283,7 +283,7 @@ impl Conversion<'_> {
 
 fn has_same_content(original: &Record, converted: Option<&Record>) -> bool {
     let content = |record: &Record| (record.values(), record.lifetime().expires_ms);
-    converted.map(content).unwrap_or_default() == content(original)
+    converted.map_or_default(content) == content(original)
 }
 
 /// The state of an acceptor that has voted for `value` in `ballot`.

@@ -64,7 +64,7 @@ pub(super) fn check_files(
 /// Refuses data files that were copied from another cluster, without their `identity.yaml`.
 fn check_origin_of_files(identity: &Identity, engine: &Lsm) -> Result<(), ReplicaError> {
     let own = identity.origin.clone();
-    let files = migration::read_spare_identity(engine)?.map(|it| it.origin).unwrap_or_default();
+    let files = migration::read_spare_identity(engine)?.map_or_default(|it| it.origin);
     if own.has_id() && files.has_id() && own.id != files.id {
         return Err(IdentityError::ForeignFiles { files: files.id, identity: own.id }.into());
     }

@@ -236,7 +236,7 @@ impl ClientHandler {
             }
             Command::KvReplica { key } => {
                 let own = self.coordinator.own_copy(&key)?;
-                let version = own.as_ref().map(Record::version).unwrap_or_default();
+                let version = own.as_ref().map_or_default(Record::version);
                 let now_ms = self.coordinator.replica.now_ms();
                 let live = own.filter(|it| it.item().is_some_and(|item| item.is_live(now_ms)));
                 Reply::Array(vec![text(version), values(live.as_ref())])
@@ -309,7 +309,7 @@ impl ClientHandler {
     async fn kv_get(&self, key: Bytes, r: Option<Level>) -> Result<Reply, Failure> {
         let record = self.read(key.clone(), r).await?;
         let known = record.as_ref().filter(|_| !Bug::ContextDropped.is_planted());
-        let context = known.map(Record::context).unwrap_or_default();
+        let context = known.map_or_default(Record::context);
         Ok(Reply::Array(vec![text(context.to_text(&key)), values(record.as_ref())]))
     }
 
@@ -376,7 +376,7 @@ fn time(micros: u64) -> Reply {
 }
 
 fn values(record: Option<&Record>) -> Reply {
-    let values = record.map(Record::values).unwrap_or_default();
+    let values = record.map_or_default(Record::values);
     Reply::Array(values.into_iter().map(Reply::Bulk).collect())
 }
 

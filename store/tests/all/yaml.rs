@@ -5,7 +5,7 @@ use store::yaml::{BYTES_MAX, parse, parse_within};
 const DEPTH_MAX: usize = 64;
 
 fn error(text: &str) -> String {
-    parse::<serde_yaml::Value>(text).err().map(|it| it.to_string()).unwrap_or_default()
+    parse::<serde_yaml::Value>(text).err().map_or_default(|it| it.to_string())
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn pages(engine: &Lsm, limit: usize) -> Vec<(Bytes, Bytes)> {
     let mut pairs: Vec<(Bytes, Bytes)> = Vec::new();
     loop {
         // The smallest key greater than the last one.
-        let from = pairs.last().map(|(key, _)| [key, &b"\0"[..]].concat()).unwrap_or_default();
+        let from = pairs.last().map_or_default(|(key, _)| [key, &b"\0"[..]].concat());
         let page = engine.scan(&from, limit).unwrap();
         if page.is_empty() {
             return pairs;

@@ -75,7 +75,7 @@ impl Clients {
         }
         let past = match (asked, outcome) {
             (_, Outcome::Ok(Reply::Read(record))) => {
-                let context = record.as_ref().map(|it| it.record().context()).unwrap_or_default();
+                let context = record.as_ref().map_or_default(|it| it.record().context());
                 let values = record.iter().flat_map(|it| it.record().values());
                 Past { context, saw: values.map(|value| number(&value)).collect() }
             }

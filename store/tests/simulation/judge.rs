@@ -82,7 +82,7 @@ impl World {
         if self.careless.forfeited.contains(&key) {
             return Vec::new();
         }
-        let values = held.map(Record::values).unwrap_or_default();
+        let values = held.map_or_default(Record::values);
         let live: BTreeSet<u64> = values.iter().map(|value| number(value)).collect();
         let overwritten: BTreeSet<u64> =
             self.of_key(key).flat_map(Operation::saw).copied().collect();

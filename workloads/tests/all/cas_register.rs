@@ -26,7 +26,7 @@ fn a_mismatch_observes_the_register_and_an_error_does_not() {
     ] {
         let findings = checker::check_all(&history("k:0", &operations), &checkers);
         assert_eq!(
-            Verdict::worst(findings.iter().map(|it| it.verdict())),
+            Verdict::worst(findings.iter().map(checker::Finding::verdict)),
             expected,
             "{findings:?}"
         );

@@ -99,7 +99,7 @@ fn a_built_in_model_checks_custom_operations_if_each_kind_succeeded() {
             ["dequeue", "null", outcome, result],
         ];
         let findings = checker::check_all(&history("custom:0", &operations), &checkers);
-        assert_eq!(Verdict::worst(findings.iter().map(|it| it.verdict())), expected);
+        assert_eq!(Verdict::worst(findings.iter().map(checker::Finding::verdict)), expected);
     }
 }
 

@@ -48,7 +48,7 @@ impl Fake {
         let (release, released) = watch::channel(false);
         let (script, log): (Arc<Script>, _) = (Arc::new(script), requests.clone());
         tokio::spawn(async move {
-            for number in 0.. {
+            for number in 0..=usize::MAX {
                 let (stream, _) = listener.accept().await.unwrap();
                 let (script, log, released) = (script.clone(), log.clone(), released.clone());
                 tokio::spawn(async move { serve(stream, number, &*script, &log, released).await });

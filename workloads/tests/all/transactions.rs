@@ -290,7 +290,7 @@ async fn a_program_that_replies_with_other_steps_is_broken() {
         let mut client =
             program("append: {}", "txn", &format!(r#""type":"txn_ok","txn":{txn}"#)).await;
         invoke(&mut *client, Function::Txn, APPEND_AND_READ).await;
-        let broken = client.broken().map(ToString::to_string).unwrap_or_default();
+        let broken = client.broken().map_or_default(ToString::to_string);
         assert!(broken.contains("where the same steps were expected"), "{txn}: {broken}");
     }
 }

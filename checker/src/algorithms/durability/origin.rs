@@ -161,7 +161,7 @@ impl<'k, 'h> Origins<'k, 'h> {
             ),
             None => format!(
                 "Then {reader} shows {}, however no operation ever wrote {shown}: a contradiction.",
-                told.reply().map(shorten).unwrap_or_default()
+                told.reply().map_or_default(shorten)
             ),
         };
         Anomaly::new(

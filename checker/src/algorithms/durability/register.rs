@@ -87,8 +87,8 @@ fn explain(
              {held}: {write} is lost.{}",
             cast.introduction(),
             cast.before(&lost, &copy),
-            copy.reply().map(shorten).unwrap_or_default(),
-            winner.map(|it| it.explain(&cast)).unwrap_or_default(),
+            copy.reply().map_or_default(shorten),
+            winner.map_or_default(|it| it.explain(&cast)),
         ),
     )
 }

@@ -99,7 +99,7 @@ impl<'h> RequiredWrites<'h> {
                  had read {value} and so replaced it. However {found} shows {}: {write} is lost.",
                 cast.introduction(),
                 cast.before(&missed, &copy),
-                copy.reply().map(shorten).unwrap_or_default(),
+                copy.reply().map_or_default(shorten),
                 value = shorten(&missed.argument),
             ),
         ))

@@ -78,7 +78,7 @@ impl<'h> StuckRead<'h> {
                 labelled.label(&write),
                 labelled.label(&other),
                 labelled.label(&read),
-                read.reply().map(shorten).unwrap_or_default(),
+                read.reply().map_or_default(shorten),
             ),
         )
     }

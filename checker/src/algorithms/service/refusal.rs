@@ -87,7 +87,7 @@ impl<'s, 'h> UnansweredRequests<'s, 'h> {
         };
         let key = self.asked.first().filter(|_| self.alike).and_then(|first| first.key.as_deref());
         let (answered, asked) = (answered(&self.asked), count(self.asked.len(), what));
-        let of = key.map(|key| format!(" of {key}")).unwrap_or_default();
+        let of = key.map_or_default(|key| format!(" of {key}"));
         format!("{answered} of {asked}{of} were answered while {}", self.sides.told(self.side))
     }
 

@@ -79,8 +79,8 @@ impl<'h> Sides<'h> {
     /// Describes a side: `fault 2 cut n1 n2 off from n3 n4 n5`.
     pub(crate) fn told(&self, (fault, place, _): &Side) -> String {
         let cut = self.cuts.iter().find(|cut| cut.fault == *fault);
-        let sides = cut.map(|cut| cut.sides.as_slice()).unwrap_or_default();
-        let own = sides.get(*place).map(|side| side.join(" ")).unwrap_or_default();
+        let sides = cut.map_or_default(|cut| cut.sides.as_slice());
+        let own = sides.get(*place).map_or_default(|side| side.join(" "));
         let others = sides.iter().enumerate().filter(|(at, _)| at != place);
         let others: Vec<String> = others.map(|(_, side)| side.join(" ")).collect();
         format!("fault {fault} partitioned {own} from {}", enumerate(&others))

@@ -99,7 +99,7 @@ impl Liveness {
         let told = first.operation();
         let cast = LabelledOperations::new([&told]);
         let label = cast.label(&told);
-        let why = told.error.as_deref().map(|error| format!(" ({error})")).unwrap_or_default();
+        let why = told.error.as_deref().map_or_default(|error| format!(" ({error})"));
         Anomaly::new(
             AnomalyKind::NoProgressAfterHealing,
             told.key.clone(),

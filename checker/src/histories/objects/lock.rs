@@ -9,7 +9,7 @@ pub(super) const TYPE: ObjectType = ObjectType { effects: &[("renew", Effect::Ne
 
 fn describe(operation: &Operation) -> Option<String> {
     let f @ ("acquire" | "renew" | "release") = operation.f.name() else { return None };
-    let lease = field(operation, "lease_ms").map(|ms| format!(" for {ms} ms")).unwrap_or_default();
+    let lease = field(operation, "lease_ms").map_or_default(|ms| format!(" for {ms} ms"));
     let result = match operation.reply() {
         None => String::new(),
         Some(Value::Int(token)) => format!(" → token {token}"),

@@ -16,7 +16,7 @@ fn describe(operation: &Operation) -> Option<String> {
     let field = |name| field(operation, name);
     Some(match (operation.f.name(), &operation.argument, operation.reply()) {
         ("write", Value::List(_), reply) => {
-            let result = reply.map(|reply| format!(" → {}", shown(reply))).unwrap_or_default();
+            let result = reply.map_or_default(|reply| format!(" → {}", shown(reply)));
             format!("read at {} and write {}{result}", field("read_revision")?, field("value")?)
         }
         (REQUEST, Value::Text(description), _) => description.clone(),

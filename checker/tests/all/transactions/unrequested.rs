@@ -24,7 +24,7 @@ fn has_full_table(finding: &Finding) -> bool {
 #[test]
 fn only_a_small_history_of_a_weak_store_gets_a_verdict_on_every_level() {
     let findings = [150, 1_500].map(causal_store).map(check_causal);
-    assert_eq!(findings.each_ref().map(|it| it.verdict()), [Verdict::Valid; 2]);
+    assert_eq!(findings.each_ref().map(Finding::verdict), [Verdict::Valid; 2]);
     assert_eq!(findings.each_ref().map(has_full_table), [true, false]);
 }
 

@@ -279,5 +279,5 @@ fn words(value: &Value) -> Vec<String> {
 }
 
 pub(crate) fn entries(value: &Value) -> Vec<(&String, &Value)> {
-    value.as_object().map(|it| it.iter().collect()).unwrap_or_default()
+    value.as_object().map_or_default(|it| it.iter().collect())
 }

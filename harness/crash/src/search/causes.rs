@@ -210,7 +210,7 @@ impl Trial<'_> {
             index.by_symptom.insert(symptom_key, first);
         }
         let earlier = report.causes.get(at);
-        let mut suggestion = earlier.map(|it| it.suggestion.clone()).unwrap_or_default();
+        let mut suggestion = earlier.map_or_default(|it| it.suggestion.clone());
         suggestion.add(cause.names(), &symptom.results());
         cause.wrong_data = symptom.is_wrong_data;
         let severity = |it: &Cause| (it.possible_on_ext4, it.wrong_data);

@@ -47,8 +47,10 @@ impl ClockFunction {
             (by_micros.cast_unsigned(), other_micros.cast_unsigned(), ppm.cast_unsigned());
         let words = [since_micros, by, other, spell_micros, ppm];
         let mut bytes = [0; BYTES];
-        for (room, word) in bytes.chunks_exact_mut(8).zip(words.into_iter().chain([sum(&words)])) {
-            room.copy_from_slice(&word.to_ne_bytes());
+        for (room, word) in
+            bytes.as_chunks_mut().0.iter_mut().zip(words.into_iter().chain([sum(&words)]))
+        {
+            *room = word.to_ne_bytes();
         }
         bytes
     }
@@ -71,7 +73,7 @@ pub(super) fn read_slots(file: &File) -> Option<Slots> {
     let mut bytes = [0; SKEWS_MAX * SLOT_BYTES];
     file.read_at(&mut bytes, 0).ok().filter(|length| *length >= BYTES)?;
     let mut slots = [ClockFunction::NONE; SKEWS_MAX];
-    for (function, slot) in slots.iter_mut().zip(bytes.chunks_exact(SLOT_BYTES)) {
+    for (function, slot) in slots.iter_mut().zip(bytes.as_chunks::<SLOT_BYTES>().0) {
         let slot = slot.first_chunk()?;
         if *slot != [0; BYTES] {
             *function = ClockFunction::from_bytes(slot)?;

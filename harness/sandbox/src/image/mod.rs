@@ -160,7 +160,7 @@ impl Image {
 
     /// Returns the health check of a container. Its `HEALTHCHECK` provides an empty `test`, and each unset time.
     pub fn health_check(&self, test: &[String], times: HealthTimes) -> Option<HealthCheck> {
-        let own = self.config.process.as_ref().map(|it| it.healthcheck.clone()).unwrap_or_default();
+        let own = self.config.process.as_ref().map_or_default(|it| it.healthcheck.clone());
         let own_test: Vec<String> = serde_json::from_value(own["Test"].clone()).unwrap_or_default();
         let times = times.over(serde_json::from_value(own).unwrap_or_default());
         HealthCheck::new(if test.is_empty() { &own_test } else { test }, times)

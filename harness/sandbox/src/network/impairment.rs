@@ -223,7 +223,7 @@ impl fmt::Display for Impairment {
             words.push(in_units(self.delay) + &jitter.unwrap_or_default());
         }
         if !self.tail.is_zero() {
-            let shape = self.tail_shape.map(|it| format!(" with shape {it}")).unwrap_or_default();
+            let shape = self.tail_shape.map_or_default(|it| format!(" with shape {it}"));
             words.push(format!("tail of {}{shape}", in_units(self.tail)));
         }
         let done = ["lost", "duplicated", "reordered", "corrupted"];

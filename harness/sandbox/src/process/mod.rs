@@ -190,7 +190,7 @@ impl NodeProcess {
 
     /// Returns a handle that kills the process from another thread.
     pub fn killer(&self) -> Killer {
-        Killer(self.unreaped.as_ref().map(Arc::downgrade).unwrap_or_default())
+        Killer(self.unreaped.as_ref().map_or_default(Arc::downgrade))
     }
 
     /// Sends SIGTERM, and SIGKILL if the process has not ended after `deadline`. The wait status

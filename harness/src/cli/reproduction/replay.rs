@@ -57,7 +57,7 @@ impl Reproduction {
         reporter: &mut Reporter,
     ) -> Result<Verdict, Failure> {
         let (suite, _) = self.suite_and_seed()?;
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
         reporter.collect(findings, None, false);

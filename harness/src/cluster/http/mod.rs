@@ -56,7 +56,7 @@ impl Endpoint {
             None if uses_tls => 443,
             None => 80,
         };
-        let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = uri.query().map_or_default(|query| format!("?{query}"));
         let mut request = Request::get(format!("{}{query}", uri.path()))
             .header(HOST, address)
             .header(CONNECTION, "close");

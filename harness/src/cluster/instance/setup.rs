@@ -203,7 +203,7 @@ pub(super) fn ensure_installed(
     let is_installed = find_program(program.as_os_str()).is_some_and(|path| path.exists());
     let is_searched = program.components().count() == 1;
     let path = std::env::var("PATH").ok().filter(|_| is_searched);
-    let path = path.map(|path| format!(" (PATH is {path})")).unwrap_or_default();
+    let path = path.map_or_default(|path| format!(" (PATH is {path})"));
     ensure!(is_installed, "there is no program {}. {remedy}{path}", program.display());
     Ok(())
 }

@@ -221,7 +221,7 @@ impl MembershipChange {
             cx.evidence.note("exit", exit.to_string());
             cx.cluster.links().heal(cx.fault)?;
         }
-        let took = self.begun.map(|begun| begun.elapsed()).unwrap_or_default();
+        let took = self.begun.map_or_default(|begun| begun.elapsed());
         cx.evidence.note("ms until it was complete", millis(took));
         if let Some(before) = &self.before {
             compare(before, &after, cx.evidence);

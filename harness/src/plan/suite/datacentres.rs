@@ -24,7 +24,7 @@ impl Suite {
     pub(crate) fn site(&self, node: &str) -> Site {
         let place = |places: &Places| {
             let place = places.iter().find(|(_, nodes)| nodes.iter().any(|it| it == node));
-            place.map(|(name, _)| name.clone()).unwrap_or_default()
+            place.map_or_default(|(name, _)| name.clone())
         };
         Site { datacentre: place(&self.cluster.datacentres), rack: place(&self.cluster.racks) }
     }

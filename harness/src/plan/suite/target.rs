@@ -15,7 +15,7 @@ impl ClusterSpec {
 
     /// Returns the keys under `target` in the suite itself, without inherited ones.
     pub(crate) fn own_target(&self) -> Description {
-        self.target.as_ref().map(TargetSpec::description).unwrap_or_default()
+        self.target.as_ref().map_or_default(TargetSpec::description)
     }
 
     /// Returns the containers of a target that names its nodes itself, and may have others beside them.

@@ -119,8 +119,7 @@ impl KeyspaceApi for Bundled {
             let nodes = nodes.into_iter().map(Into::into).collect();
             survey::ask(&nodes, &ConnectOptions::default())
                 .await
-                .map(|(_, survey)| survey)
-                .unwrap_or_default()
+                .map_or_default(|(_, survey)| survey)
         })
     }
 }

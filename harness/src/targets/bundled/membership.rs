@@ -91,7 +91,7 @@ fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
     for row in rows {
         let Reply::Array(row) = row else { return None };
         let field = |name: &str| {
-            row.chunks_exact(2).find_map(|pair| match pair {
+            row.as_chunks().0.iter().find_map(|pair| match pair {
                 [Reply::Bulk(key), Reply::Bulk(value)] if key == name => str::from_utf8(value).ok(),
                 _ => None,
             })

@@ -80,7 +80,7 @@ mod tests {
         let missed = |levels: &str, centres: &[usize]| {
             let settings = format!("{{policy: register, n: 2, {levels}}}");
             let line = promises(&serde_yaml::from_str(&settings).expect("valid"), centres);
-            line.split_once(", and ").map(|(_, missed)| missed.to_owned()).unwrap_or_default()
+            line.split_once(", and ").map_or_default(|(_, missed)| missed.to_owned())
         };
         let three = &[2, 2, 2];
         assert_eq!(missed("r: QUORUM, w: QUORUM", three), "");

@@ -61,7 +61,7 @@ impl Definition {
             return Err(ValidationError::at(steps!["cluster", "target", "roles"], message));
         }
         let name = own.like.as_ref().or(server_name(own));
-        let mut description = own.over(base.map(BuiltIn::description).unwrap_or_default());
+        let mut description = own.over(base.map_or_default(BuiltIn::description));
         let refuse = |message| Err(ValidationError::at(steps!["cluster", "target"], message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(

@@ -79,7 +79,7 @@ pub(super) fn assign_clients(
         return Err(refuse(index, "like", message));
     }
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
-        bases[index].map(|it| it.description()).unwrap_or_default();
+        bases[index].map_or_default(|it| it.description());
     let inherited = Description {
         replicas,
         isolated_reads,

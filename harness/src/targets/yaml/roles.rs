@@ -15,7 +15,7 @@ impl Definition {
         let groups = self.node_descriptions().iter().enumerate().map(|(index, description)| {
             let role = self.description.roles.get(index);
             NodeGroup {
-                name: role.map(|it| it.name.clone()).unwrap_or_default(),
+                name: role.map_or_default(|it| it.name.clone()),
                 nodes: role.map_or(nodes, |it| &it.nodes).to_vec(),
                 kind: role.map_or(NodeKind::Tested, NodeRole::kind),
                 port: Some(description.port.unwrap_or(DEFAULT_PORT)),

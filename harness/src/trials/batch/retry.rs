@@ -22,7 +22,7 @@ pub(super) fn is_transient(
         Reason::Starved | Reason::FinalReadsCutShort => had_light_load,
         _ => false,
     };
-    Verdict::worst(findings.iter().map(|it| it.verdict())) == Verdict::Unknown
+    Verdict::worst(findings.iter().map(Finding::verdict)) == Verdict::Unknown
         && findings.iter().flat_map(Finding::reasons).all(is_not_the_server)
 }
 

@@ -18,7 +18,7 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     Some(Symptom {
         kind: SymptomKind::Violation,
         summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },
-        detail: first.anomalies.first().map(|it| it.because.clone()).unwrap_or_default(),
+        detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
         is_wrong_data: true,
     })
 }

@@ -91,7 +91,7 @@ struct Ticks {
 
 impl Ticks {
     fn now() -> Ticks {
-        KernelStats::current().map(|it| Ticks::of(&it.total)).unwrap_or_default()
+        KernelStats::current().map_or_default(|it| Ticks::of(&it.total))
     }
 
     fn of(time: &CpuTime) -> Ticks {

@@ -72,7 +72,7 @@ impl Search<'_> {
 /// Returns the counterexample alone and with the indeterminate updates before it, the likelier one first.
 fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Story> {
     let context = KeyContext::of(anomaly, history);
-    let suspects = context.as_ref().map(KeyContext::indeterminate_updates).unwrap_or_default();
+    let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
     let mut stories =
         vec![story.only(&anomaly.witness), story.only(&[&anomaly.witness[..], suspects].concat())];
     if suspects.iter().any(Operation::is_abandoned) {

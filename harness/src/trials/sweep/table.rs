@@ -72,7 +72,7 @@ impl Table {
             let cell = add_cell(&mut grid, name, row, column).map_err(|it| self.located(it))?;
             let same =
                 predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
-            cell.predictions = same.map(|it| it.predictions.clone()).unwrap_or_default();
+            cell.predictions = same.map_or_default(|it| it.predictions.clone());
         }
         Ok(grid)
     }

@@ -177,7 +177,7 @@ impl Run {
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.about(Some(keyspace)).map(|finding| finding.verdict()));
+        let verdict = Verdict::worst(self.about(Some(keyspace)).map(Finding::verdict));
         (verdict, self.about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
     }
 }

@@ -80,7 +80,7 @@ fn workload(options: &Value, omitted: &[&str], previous: &str) -> String {
     format!(
         "{}{}\n\n{}",
         yaml(&options["description"]),
-        checkers.map(|it| format!(" Default checkers: `{it}`.")).unwrap_or_default(),
+        checkers.map_or_default(|it| format!(" Default checkers: `{it}`.")),
         key_table(options, &[omitted, &COMMON_OPTIONS[..]].concat(), previous),
     )
 }

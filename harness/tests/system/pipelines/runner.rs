@@ -175,8 +175,7 @@ impl Job<'_> {
     fn shell(&mut self, step: &Value, context: &Context) {
         let (disk, script) = (&self.runner.disk, step["run"].as_str().unwrap());
         assert!(!script.contains("${{"), "a value is interpolated into a script: {script}");
-        let directory =
-            step.get("working-directory").map(|it| expand(it, context)).unwrap_or_default();
+        let directory = step.get("working-directory").map_or_default(|it| expand(it, context));
         let mut path: Vec<PathBuf> = self.read("path").lines().map(PathBuf::from).collect();
         path.push(disk.path("stand-ins"));
         path.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap()));

@@ -53,9 +53,8 @@ impl Recording {
                 }
             }
         }
-        let key = operation.key.as_ref().map(|key| format!(" of {key}")).unwrap_or_default();
-        let receiver =
-            operation.node.as_ref().map(|node| format!(" to {node}")).unwrap_or_default();
+        let key = operation.key.as_ref().map_or_default(|key| format!(" of {key}"));
+        let receiver = operation.node.as_ref().map_or_default(|node| format!(" to {node}"));
         Ok(StopPoint {
             line_index: operation.invoked,
             description: format!(

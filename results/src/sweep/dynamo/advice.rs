@@ -188,7 +188,7 @@ fn is_same(one: Keyspace, other: Keyspace) -> bool {
 fn describe_latency(cost: &Cost) -> String {
     let mut sentences = cost.places().into_iter().map(|(datacentre, latencies)| {
         let [read, write] = latencies.map(|it| latency(it.latency_us.p50));
-        let place = datacentre.map(|name| format!(" in {name}")).unwrap_or_default();
+        let place = datacentre.map_or_default(|name| format!(" in {name}"));
         format!("The median read{place} took {read}, and the median write {write}.")
     });
     sentences.join(" ")

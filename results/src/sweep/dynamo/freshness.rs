@@ -95,7 +95,7 @@ pub(super) fn measure(setup: &Setup, keyspaces: &[&Runs<'_>]) -> Vec<Cost> {
     let local = keyspaces.iter().find(|it| it.keyspace.r == 1 && it.keyspace.w == 1);
     let local = local.filter(|_| setup.datacentres.is_empty());
     let local_ms = |f| {
-        let mut times = local.map(|it| service_times_ms(it, &f)).unwrap_or_default();
+        let mut times = local.map_or_default(|it| service_times_ms(it, &f));
         // A node that is no replica forwards the request, which takes a round trip.
         times.retain(|ms| setup.probed_nodes.is_none() || *ms < 2.0 * setup.delay_ms);
         // A few stalls, which may be the client's, would otherwise decide the model's tail.

@@ -103,8 +103,7 @@ fn freshness_chart(cost: &Cost) -> Chart {
         title: cost.keyspace.sizes(),
         remark: cost
             .model_error()
-            .map(|it| format!("at most {it:.1} points from the model"))
-            .unwrap_or_default(),
+            .map_or_default(|it| format!("at most {it:.1} points from the model")),
         svg: estimates(&x, &y, &predictions, &points),
     }
 }

@@ -89,7 +89,7 @@ impl Setup {
         let mut places =
             self.datacentres.iter().map(|it| format!("{} in {}", it.replicas, it.name));
         let places = Some(places.join(", ")).filter(|it| !it.is_empty());
-        let places = places.map(|it| format!(" ({it})")).unwrap_or_default();
+        let places = places.map_or_default(|it| format!(" ({it})"));
         let target = match &self.target {
             Some(name) => format!("The target is {name} with N={n}{places}."),
             None => {

@@ -56,7 +56,7 @@ impl Dataset {
     /// Returns the `i`-th ordinal of a pseudorandom permutation. Applies a bijection on the next power of two
     /// until the result is in range. A shuffled list would need four bytes per key.
     pub(crate) fn shuffled(&self, i: u64) -> u64 {
-        let bits = (u64::BITS - (self.keys - 1).leading_zeros()).max(1);
+        let bits = (self.keys - 1).bit_width().max(1);
         let mut ordinal = scramble(i, bits);
         while ordinal >= self.keys {
             ordinal = scramble(ordinal, bits);

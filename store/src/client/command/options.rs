@@ -26,12 +26,9 @@ pub(super) enum Allowed {
 impl Options {
     pub(super) fn parse(arguments: &[Bytes], allowed: Allowed) -> Result<Options, Refused> {
         let mut options = Options::default();
-        let pairs = arguments.chunks_exact(2);
-        if !pairs.remainder().is_empty() {
-            return Err(Refused::Syntax);
-        }
-        for pair in pairs {
-            options.add(&pair[0], &pair[1], allowed)?;
+        let (pairs, []) = arguments.as_chunks() else { return Err(Refused::Syntax) };
+        for [name, value] in pairs {
+            options.add(name, value, allowed)?;
         }
         Ok(options)
     }

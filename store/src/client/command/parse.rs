@@ -99,11 +99,10 @@ fn positive(number: &[u8]) -> Result<Option<u64>, Refused> {
 }
 
 fn mset(arguments: &[Bytes]) -> Result<Command, Refused> {
-    let pairs = arguments.chunks_exact(2);
-    if !pairs.remainder().is_empty() {
-        return Err(Refused::Arity("mset".to_owned()));
-    }
-    Ok(Command::Set { pairs: pairs.map(|pair| (pair[0].clone(), pair[1].clone())).collect() })
+    let (pairs, []) = arguments.as_chunks() else { return Err(Refused::Arity("mset".to_owned())) };
+    Ok(Command::Set {
+        pairs: pairs.iter().map(|[key, value]| (key.clone(), value.clone())).collect(),
+    })
 }
 
 fn kv_get(arguments: &[Bytes]) -> Result<Command, Refused> {

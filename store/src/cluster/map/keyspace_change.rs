@@ -126,8 +126,7 @@ impl ClusterMap {
     /// The keyspaces that change and keep their records, with the settings of reads and the other ones.
     fn altered(&self) -> Vec<(&String, &Keyspace, &Keyspace)> {
         let Some((read, other)) = self.keyspace_sides() else { return Vec::new() };
-        let incompatible =
-            self.keyspace_change().map(KeyspaceChange::incompatible).unwrap_or_default();
+        let incompatible = self.keyspace_change().map_or_default(KeyspaceChange::incompatible);
         let pairs = read.iter().filter_map(|(name, it)| Some((name, it, other.get(name)?)));
         pairs.filter(|(name, read, other)| read != other && !incompatible.contains(*name)).collect()
     }

@@ -65,7 +65,7 @@ impl Maps {
     /// in case this node has missed a map.
     pub(super) async fn poll_members(self: &Arc<Self>, mut random: ChaCha8Rng) {
         let (peers, mut reported) = (&self.coordinator.peers, BTreeMap::new());
-        for tick in 0_u64.. {
+        for tick in 0_u64..=u64::MAX {
             sleep(TICK).await;
             let mut due = peers.nodes();
             due.retain(|node| peers.is_connected(node));

@@ -96,9 +96,9 @@ pub(super) fn choose_origin(running: &mut Running) -> Origin {
 
 /// The other members, with each address at which they may be.
 fn addresses(file: &Config, identity: Option<&Identity>) -> BTreeSet<(String, Address)> {
-    let known = identity.map(|identity| maps::dialled_members(file, identity)).unwrap_or_default();
+    let known = identity.map_or_default(|identity| maps::dialled_members(file, identity));
     let others = file.members.iter().chain(&known).filter(|it| it.node != file.node);
-    let roster = identity.map(|it| it.roster.clone()).unwrap_or_default();
+    let roster = identity.map_or_default(|it| it.roster.clone());
     let mut addresses = BTreeSet::new();
     for Member { node, peer, peer_host, .. } in others {
         let sockets =

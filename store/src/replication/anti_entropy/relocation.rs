@@ -26,7 +26,7 @@ impl AntiEntropy {
     pub(super) async fn relocate(&self) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for attempt in 0_u32.. {
+        for attempt in 0_u32..=u32::MAX {
             tick.tick().await;
             let mut removed = 0;
             for tree in self.replica.misplaced_trees() {

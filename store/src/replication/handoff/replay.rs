@@ -37,7 +37,7 @@ pub async fn run(
     let mut tick = interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let rounds = async {
-        for round in 0_u32.. {
+        for round in 0_u32..=u32::MAX {
             tick.tick().await;
             if round % EXPIRY_TICKS == 0 {
                 hints.expire();

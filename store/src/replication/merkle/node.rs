@@ -110,8 +110,8 @@ pub fn hash_pair(token: Token, digest: u64) -> u64 {
 
 fn hash_children(children: [u64; FANOUT]) -> u64 {
     let mut bytes = [0; FANOUT * 8];
-    for (place, child) in bytes.chunks_exact_mut(8).zip(children) {
-        place.copy_from_slice(&child.to_le_bytes());
+    for (place, child) in bytes.as_chunks_mut().0.iter_mut().zip(children) {
+        *place = child.to_le_bytes();
     }
     xxh3_64(&bytes)
 }

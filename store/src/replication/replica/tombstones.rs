@@ -40,7 +40,7 @@ impl Replica {
         after: Option<&Bytes>,
     ) -> Result<Page, ReplicaError> {
         let mut found = self.find_tombstones(&[tree].into(), after, 1, 0).await?;
-        let keys = found.pages.pop().map(|(_, keys)| keys).unwrap_or_default();
+        let keys = found.pages.pop().map_or_default(|(_, keys)| keys);
         Ok(Page { keys, more: found.resume_after.is_some() })
     }
 

@@ -155,7 +155,7 @@ impl Request {
     /// Replicas that have not replied and have no stand-in.
     pub(super) fn silent_readers(&self) -> Replicas {
         let reading = self.reading.as_ref().filter(|reading| !reading.is_decided);
-        reading.map(|reading| reading.quorum.tally().silent()).unwrap_or_default()
+        reading.map_or_default(|reading| reading.quorum.tally().silent())
     }
 
     pub(super) fn stand_in_for_reader(&mut self, owner: &NodeId) {
@@ -201,7 +201,7 @@ impl Request {
     /// Asks all spared replicas, because those asked first are slow.
     pub(super) fn ask_spared(&mut self) {
         let reading = self.reading.as_mut().filter(|reading| !reading.is_decided);
-        for to in reading.map(|reading| std::mem::take(&mut reading.spared)).unwrap_or_default() {
+        for to in reading.map_or_default(|reading| std::mem::take(&mut reading.spared)) {
             self.count(Event::Hedged);
             self.ask_copy(to);
         }

@@ -176,7 +176,7 @@ impl Request {
     /// Replicas that have not acknowledged the write.
     pub(super) fn silent_writers(&self) -> Replicas {
         let storing = self.storing.as_ref().filter(|storing| !storing.is_decided);
-        storing.map(|storing| storing.quorum.silent()).unwrap_or_default()
+        storing.map_or_default(|storing| storing.quorum.silent())
     }
 
     pub(super) fn stand_in_for_writer(&mut self, owner: &NodeId) {

@@ -117,7 +117,7 @@ fn heard(purpose: &Purpose, words: &[&str]) -> Result<Reply, CallError> {
             Reply::Updated(updated, context)
         }
         (Purpose::Forward, [text]) => {
-            Reply::Forwarded(record(text).map(|record| record.context()).unwrap_or_default())
+            Reply::Forwarded(record(text).map_or_default(|record| record.context()))
         }
         (_, [text]) => Reply::Copy(record(text).map(Encoded::of)),
         other => panic!("no answer {other:?}"),

@@ -108,8 +108,7 @@ fn reason(witness: &Witness<'_>, fact: &Fact) -> String {
     let [old, new] = fact.values.map(|value| witness.show(value));
     let read = fact
         .read
-        .map(|read| witness.tell_read(read.txn, key, read.value, fact.values[0]))
-        .unwrap_or_default();
+        .map_or_default(|read| witness.tell_read(read.txn, key, read.value, fact.values[0]));
     let claim = match (edge.kind, key.is_list) {
         (DependencyKind::WriteRead, true) => {
             format!("{read}, and {from} appended {old}")

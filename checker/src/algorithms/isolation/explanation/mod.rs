@@ -111,7 +111,7 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
             let txns = misread.others.iter().copied().chain([misread.reader]);
             let tell = |witness: &Witness<'_>| (misreads::tell(witness, key, misread), Vec::new());
             let database = key.database.map(|database| table.ledger.words().str(database));
-            let prefix = database.map(|database| format!("{database}:")).unwrap_or_default();
+            let prefix = database.map_or_default(|database| format!("{database}:"));
             let key = Some(prefix + &bare_name(table, key));
             Anomaly { key, ..Witness::tell(table, txns, kind, tell) }
         }

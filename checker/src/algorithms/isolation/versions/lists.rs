@@ -127,7 +127,7 @@ impl List<'_> {
     /// Checks the elements of `reads` one by one, and returns the reads that still tell an order.
     fn vetted<'a>(&mut self, reads: Vec<Read<'a>>) -> Vec<Read<'a>> {
         // Nearly all reads are prefixes of the longest, whose elements are checked only once.
-        let longest = longest(&reads).map(|read| read.elements.clone()).unwrap_or_default();
+        let longest = longest(&reads).map_or_default(|read| read.elements.clone());
         let mut seen = HashSet::with_capacity(longest.len());
         let is_sound = |element: &&Datum| {
             self.appends.find(**element).is_some_and(|append| !append.has_failed)

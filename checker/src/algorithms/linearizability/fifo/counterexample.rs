@@ -121,7 +121,7 @@ fn why_queued(
          one of these values {period}",
         count(missing_before + 1, "value"),
         count(missing_before, "dequeue"),
-        dequeue.map(|it| format!(" among those invoked before {it}")).unwrap_or_default(),
+        dequeue.map_or_default(|it| format!(" among those invoked before {it}")),
     )
 }
 

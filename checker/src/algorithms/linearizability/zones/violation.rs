@@ -346,7 +346,7 @@ impl<'w> Telling<'w> {
 fn found(operation: &Operation) -> String {
     match (&operation.f, operation.reply()) {
         (Function::Cas, _) => shorten(&swapped(&operation.argument).0),
-        (_, reply) => reply.map(shorten).unwrap_or_default(),
+        (_, reply) => reply.map_or_default(shorten),
     }
 }
 

@@ -223,7 +223,7 @@ fn edge(arrows: &Arrows<'_, '_>, nodes: &[u32], drawn: &HashMap<(u32, u32), Arro
     } else {
         None
     };
-    let way = found.map(|(_, links)| links).unwrap_or_default();
+    let way = found.map_or_default(|(_, links)| links);
     Edge { arrow: Arrow { tail, head, ground: last.ground, by }, way }
 }
 

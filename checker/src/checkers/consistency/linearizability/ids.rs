@@ -50,7 +50,7 @@ impl Key<'_> {
             cast.introduction(),
             cast.label(&pair[0]),
             cast.label(&pair[1]),
-            pair[0].reply().map(shorten).unwrap_or_default(),
+            pair[0].reply().map_or_default(shorten),
         );
         let (kind, key) = (AnomalyKind::DuplicateId, pair[0].key.clone());
         Anomaly::new(kind, key, cast.witness(), because)

@@ -194,9 +194,9 @@ impl Key<'_> {
             }
             Found::Order => Ruling { judgement: KeyResult::Kept, by, order: None },
             Found::Spent(spent, line) => {
-                let advice = M::WEAKER_PROPERTIES
-                    .map(|names| format!("; -p {names} is a weaker check that needs no search"))
-                    .unwrap_or_default();
+                let advice = M::WEAKER_PROPERTIES.map_or_default(|names| {
+                    format!("; -p {names} is a weaker check that needs no search")
+                });
                 let why =
                     format!("the search gave up {spent}; linearizable up to line {line}{advice}");
                 Ruling { by, ..Ruling::open(spent.reason().because(why)) }

@@ -99,7 +99,7 @@ pub(super) fn read_is_a_possible_sum(
              the counter {possible}{moment}. However the {} returned {}",
             labels[0],
             count(due.len(), "acknowledged add"),
-            labels.get(1).map(|last| format!(" ending with {last}")).unwrap_or_default(),
+            labels.get(1).map_or_default(|last| format!(" ending with {last}")),
             counter.show(*due_sum),
             ledger.function(read.entry),
             show(ledger, read.entry.reply),

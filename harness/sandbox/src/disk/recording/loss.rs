@@ -241,7 +241,7 @@ impl CrashPoint<'_> {
 
     /// Lists the few sets that find most bugs: none, those of the newest change, all changes, and all writes.
     pub fn most_telling(&self) -> Vec<Vec<Loss>> {
-        let newest = self.losable().next_back().map(|it| &*it.losses).unwrap_or_default();
+        let newest = self.losable().next_back().map_or_default(|it| &*it.losses);
         let all = |with_metadata: bool| {
             self.losable()
                 .filter(|it| with_metadata || !it.range.is_empty())

@@ -54,7 +54,7 @@ impl Block {
 
 impl Snapshot {
     pub(super) fn set_attributes(&mut self, id: Id, attributes: Attributes) {
-        let content = self.inodes.remove(&id).map(|it| it.content).unwrap_or_default();
+        let content = self.inodes.remove(&id).map_or_default(|it| it.content);
         self.inodes.insert(id, Inode { attributes, content });
     }
 

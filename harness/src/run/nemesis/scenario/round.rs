@@ -148,7 +148,7 @@ impl Round {
     /// Describes how far the round has come.
     pub(super) fn position(&self, nemesis: &Nemesis) -> String {
         let delay = self.faults.iter().find_map(|it| nemesis.delay(it.planned.fault));
-        let delay = delay.map(|why| format!(": {why}")).unwrap_or_default();
+        let delay = delay.map_or_default(|why| format!(": {why}"));
         match self.act.steps.get(self.step) {
             _ if self.bindings.order.is_empty() => {
                 "before all nodes were back and any needed leader was known".to_owned()

@@ -118,7 +118,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
         _ => String::new(),
     };
     let leader = if is_leader { "leader " } else { "" };
-    let peers = view.as_ref().map(ToString::to_string).unwrap_or_default();
+    let peers = view.as_ref().map_or_default(ToString::to_string);
     Answer {
         text: format!("{name:width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({

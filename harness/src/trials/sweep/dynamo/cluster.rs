@@ -153,7 +153,7 @@ impl Cluster {
 
     /// Returns the mean delay within a data centre.
     pub(super) fn lan_delay(&self) -> Duration {
-        self.suite.cluster.lan.map(|it| it.delay + it.tail).unwrap_or_default()
+        self.suite.cluster.lan.map_or_default(|it| it.delay + it.tail)
     }
 
     /// Returns the further mean delay between data centres.

@@ -141,7 +141,7 @@ pub(crate) async fn cut_and_impaired() -> Result<()> {
     send("after the cut")?;
     say("after_cut", heard(&n2)?)?;
     let unknown = fabric.set_impairments(&one("n1", "n9", Impairment::slow()));
-    say("unknown", unknown.err().map(|e| e.to_string()).unwrap_or_default())?;
+    say("unknown", unknown.err().map_or_default(|e| e.to_string()))?;
     send("under way when the link was healed")?;
     await_carried(&fabric, "n1", "n2", |it| it.packets == 3).await?;
     fabric.set_impairments(&Links::new())?;

@@ -28,7 +28,7 @@ pub(crate) async fn process() -> Result<()> {
     say("killed", node.kill().await?)?;
     say("running_after", node.is_running()?)?;
     say("killed_again", node.kill().await?)?;
-    say("pause_dead", node.pause().await.err().map(|e| e.to_string()).unwrap_or_default())?;
+    say("pause_dead", node.pause().await.err().map_or_default(|e| e.to_string()))?;
     say("restarted", start_echo(&fabric, "n1").await?.is_running()?)?;
     let mut polite = start_echo(&fabric, "n2").await?;
     polite.pause().await?;
@@ -38,7 +38,7 @@ pub(crate) async fn process() -> Result<()> {
     say("stubborn", stubborn.terminate(Duration::from_millis(100)).await?)?;
     let missing = Start { program: "/nonexistent/program".into(), ..Start::default() };
     let failed = NodeProcess::spawn("n1", &missing, fabric.namespace("n1"), &log_of("n1")).await;
-    say("missing", failed.err().map(|e| e.to_string()).unwrap_or_default())
+    say("missing", failed.err().map_or_default(|e| e.to_string()))
 }
 
 /// Creates everything that a run could leave behind, and waits to be killed.

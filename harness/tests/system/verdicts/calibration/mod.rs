@@ -61,7 +61,7 @@ fn every_registered_fault_names_a_defect_for_each_launch_that_it_needs() {
 fn the_manual_shows_the_calibration_table() {
     const HEADER: &str =
         "| Fault | Defect | Found by | Survives | Launches |\n|---|---|---|---|---|\n";
-    let code = |name: Option<String>| name.map(|it| format!("`{it}`")).unwrap_or_default();
+    let code = |name: Option<String>| name.map_or_default(|it| format!("`{it}`"));
     let lines = Table::read().rows.into_iter().map(|row| {
         let names = [row.fault, Some(row.defect), Some(row.found_by), row.survives].map(code);
         format!("| {} | {} |", names.join(" | "), row.launches.join(", "))

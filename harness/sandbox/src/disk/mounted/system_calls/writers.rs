@@ -59,7 +59,7 @@ impl Writers {
             return Vec::new();
         }
         // A thread of the same process may be in its first write.
-        let mut threads = Thread::find(caller).map(|it| it.group()).unwrap_or_default();
+        let mut threads = Thread::find(caller).map_or_default(|it| it.group());
         threads.extend(others.iter().filter_map(|it| Thread::find(it.thread)));
         threads.sort();
         threads.dedup();

@@ -263,7 +263,7 @@ fn call_error(error: anyhow::Error) -> Result<CallError> {
             _ => None,
         });
         let key = key.unwrap_or_default();
-        let help = help.as_ref().map(|it| format!("; {it}")).unwrap_or_default();
+        let help = help.as_ref().map_or_default(|it| format!("; {it}"));
         return Ok(CallError::Refused(format!("{key}{message}{help}")));
     }
     error
