@@ -52,6 +52,7 @@
 
 mod algorithms;
 mod anomaly_kind;
+mod gaps;
 mod histories;
 #[doc(hidden)]
 pub mod migration;
@@ -91,6 +92,8 @@ pub use finding::{
     ReplicaReads, Verdict,
 };
 pub use format::{Format, Independent, Keys, Options, Order, write_edn, write_subhistory};
+pub use gaps::gap::{Gap, GapKind};
+pub use gaps::reason::{Reason, Undecided};
 pub use histories::input_report::{IgnoredField, InputReport};
 pub use histories::mixed_types::mixed_types;
 #[doc(hidden)]
@@ -110,11 +113,9 @@ pub use search::Budget;
 pub use selection::{check_all, for_history, usual_property};
 #[doc(hidden)]
 pub use verdict::crash_cause::CrashCause;
-pub use verdict::gap::{Gap, GapKind};
 pub use verdict::obligation::Obligations;
 #[doc(hidden)]
 pub use verdict::obligation::{Obligation, Status};
-pub use verdict::reason::{Reason, Undecided};
 pub use verdict::ruling::Ruling;
 pub use verdict::signature::{Occurrence, Signature};
 pub use verdict::waiver::{Waived, Waiver, WaiverError, WaiverSyntax};

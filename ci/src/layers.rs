@@ -21,6 +21,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "checker/src",
         &[
+            "gaps",
             "histories",
             "anomaly_kind",
             "format",

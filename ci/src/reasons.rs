@@ -5,7 +5,7 @@
 use crate::layers::{code_lines, is_test};
 
 /// The folder that declares the reasons.
-pub(crate) const TABLE: &str = "checker/src/verdict/reason/";
+pub(crate) const TABLE: &str = "checker/src/gaps/reason/";
 
 const SUCCESSES: [&str; 5] = [
     "Verdict::Valid",

@@ -5,10 +5,10 @@
 
 use crate::checkers::objects::{PerKey, counter};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::properties::Property;
-use crate::verdict::reason::Reason;
 
 /// Checks linearizability if that is cheap, and else `counter`.
 pub(super) struct InferredCounter {

@@ -4,11 +4,11 @@ use hashbrown::HashSet;
 
 use crate::event::Function;
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, shorten};
 use crate::histories::results::optional_results;
 use crate::history::History;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::Reason;
 
 const NAME: &str = "results";
 

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use super::checker::Checker;
-use super::gap::Gap;
 pub use super::needs::{AwaitedData, Needs, ReplicaReads};
-use super::reason::{Reason, Undecided};
 use super::ruling::Ruling;
 pub use super::ruling::Verdict;
 use super::waiver::{Waived, Waiver};
 use crate::AnomalyKind;
+use crate::gaps::gap::Gap;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::operation::Operation;

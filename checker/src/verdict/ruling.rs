@@ -6,9 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::finding::Finding;
-use super::gap::Gap;
-use super::reason::{Reason, Undecided};
 use super::waiver::{Waived, Waiver};
+use crate::gaps::gap::Gap;
+use crate::gaps::reason::{Reason, Undecided};
 
 /// The verdict on a history, ordered by severity, so that the maximum combines several verdicts:
 /// `Invalid` outranks `Unknown`, and `Unknown` outranks `Valid`.

@@ -2,9 +2,9 @@
 //! order.
 
 use crate::finding::{Anomaly, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// A summary names at most this many keys, and counts the others.
 const KEYS_NAMED: usize = 3;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::reason::{Reason, Undecided};
+use crate::gaps::reason::{Reason, Undecided};
 
 /// Accepts the gaps of one name. It never accepts a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

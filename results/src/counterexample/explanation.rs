@@ -32,6 +32,9 @@ pub(crate) fn meaning(verdict: Verdict, findings: &[Finding], faults: &[FaultWin
         {
             format!("The HTTP check covers recovery only: {}.", http.summary)
         }
+        (Verdict::Valid, _) if findings.iter().any(Finding::is_waived) => {
+            "No violation was found, and every gap is waived.".to_owned()
+        }
         (Verdict::Valid, _) => "All checked properties hold.".to_owned(),
         (Verdict::Unknown, _) => {
             "No violation was found, but not everything could be checked.".to_owned()

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::key::{Act, Key};
-use crate::verdict::reason::{Reason, Undecided};
+use crate::gaps::reason::{Reason, Undecided};
 
 /// The error with which a node says that it is no replica of a key.
 const NOT_RESPONSIBLE: &str = "NOTREPLICA";

@@ -14,10 +14,10 @@ use hashbrown::HashMap;
 
 use super::copies::Copies;
 use super::key::{Act, Key, Role};
+use crate::gaps::reason::Reason;
 use crate::histories::rounds::RecordedRound;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Status};
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::KeyResult;
 
 /// The kinds of rounds whose reads show what a key holds.

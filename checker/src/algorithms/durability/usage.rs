@@ -1,9 +1,9 @@
 //! How clients use a key, whatever its values are: as a register, as siblings or as a set.
 
 use super::key::{Act, Key, Role};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::ledger::Datum;
 use crate::model::{Foreign, Taken};
-use crate::verdict::reason::{Reason, Undecided};
 
 /// How clients use a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,8 +18,8 @@ use super::reads_from::{KeyReads, ReadsFrom};
 use super::table::{Access, Table, Txn};
 use super::versions::{Succession, Versions};
 use crate::finding::DependencyKind;
+use crate::gaps::reason::Undecided;
 use crate::level::{ClientOrder, Isolation};
-use crate::verdict::reason::Undecided;
 
 /// How many keys one thread takes at a time.
 const KEYS_AT_A_TIME: usize = 256;

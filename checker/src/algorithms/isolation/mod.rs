@@ -47,10 +47,10 @@ use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::violation::Violation;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::count;
 use crate::level::{ClientOrder, Isolation, Level};
 use crate::search::Budget;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// How many anomalies of one name are explained.
 const EXPLAINED_OF_A_NAME: usize = 3;

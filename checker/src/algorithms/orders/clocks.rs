@@ -11,8 +11,8 @@
 //! Pavlogiannis, "AWDIT", PLDI 2025. Difference: clocks are dropped after the last reader.
 
 use crate::algorithms::orders::registers::{Registers, Source};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::search::Budget;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// Why the walk stopped early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

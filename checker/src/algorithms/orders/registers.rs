@@ -20,10 +20,10 @@
 use hashbrown::HashMap;
 
 use crate::event::Function;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::numbering::Numbering;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
-use crate::verdict::reason::{Reason, Undecided};
 
 /// An operation that took effect, as far as the history shows.
 #[derive(Clone, Copy, Debug)]

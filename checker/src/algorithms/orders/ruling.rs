@@ -3,9 +3,9 @@
 
 use crate::algorithms::orders::registers::Registers;
 use crate::finding::{Anomaly, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// A summary gives at most this many reasons, and counts the others.
 const NAMED: usize = 3;

@@ -12,9 +12,9 @@ use crate::algorithms::orders::patterns::{Causal, bad_patterns};
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::algorithms::orders::telling;
 use crate::finding::Anomaly;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::search::{Budget, Meter};
 use crate::shrink;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// The result of the check for one order of all steps.
 pub(crate) enum Sequence {

@@ -17,10 +17,10 @@ pub(crate) mod sides;
 mod stretch;
 
 use crate::algorithms::durability::{Act, Key};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::rounds::Rounds;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::{Reason, Undecided};
 
 pub(crate) use outage::Outage;
 pub(crate) use recovery::Recovery;

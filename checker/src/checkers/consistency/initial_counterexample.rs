@@ -9,12 +9,12 @@ use super::initial_value::{Deed, UnknownInitial};
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Finding, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::operation::Operation;
-use crate::verdict::reason::Reason;
 
 /// The most initial values that are ruled out for one key. Each costs a check of the history.
 const ROUNDS_MAX: usize = 8;

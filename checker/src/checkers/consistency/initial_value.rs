@@ -17,11 +17,11 @@ use hashbrown::{HashMap, HashSet};
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding, Needs, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
-use crate::verdict::reason::Reason;
 
 /// Wraps another checker, for registers whose initial values are unknown.
 pub(crate) struct UnknownInitial(pub(crate) Box<dyn Checker>);

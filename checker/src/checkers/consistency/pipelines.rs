@@ -11,11 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::pipeline::{self, READ_KEY};
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::{Reason, Undecided};
 use crate::{Operation, Outcome};
 
 /// Checks that pipelined commands took effect in their order, and lasted.

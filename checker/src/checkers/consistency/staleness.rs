@@ -19,6 +19,7 @@ use rayon::prelude::*;
 
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -26,7 +27,6 @@ use crate::ledger::{Ledger, OfKey};
 use crate::model::FailedCas;
 use crate::operation::Operation;
 use crate::pbs::PartialQuorum;
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 use crate::zones::Unfit;
 use crate::zones::{Lag, Lags, Zoned, judge, lags};

@@ -6,12 +6,12 @@
 
 use crate::algorithms::isolation::{Analysis, Table, Unwritten};
 use crate::finding::{Checker, Finding, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, enumerate};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
 use crate::search::Budget;
-use crate::verdict::reason::Reason;
 
 /// Checks that transactions on lists and registers keep an isolation level.
 pub struct Transactions {

@@ -17,12 +17,12 @@ use crate::algorithms::durability::{
     Act, Agreement, Copies, Decision, Equality, Key, agree, obligations,
 };
 use crate::finding::{Anomaly, Checker, Finding, Needs, ReplicaReads, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, enumerate, ms, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::operation::Operation;
 use crate::verdict::obligation::{Obligation, Requirement};
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// The first word of the version of a copy that its client did not read, but inferred from an answer

@@ -13,11 +13,11 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Key, Role};
 use crate::checkers::objects::{Decided, Report, counter};
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry};
 use crate::model::{ModelName, Taken};
-use crate::verdict::reason::Reason;
 
 /// Checks that counters and sets converge.
 pub struct Eventual {

@@ -25,11 +25,11 @@ use crate::algorithms::durability::{
     RequiredWrites, Usage, decide_superseded, lost_write, obligations,
 };
 use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Needs, ReplicaReads};
+use crate::gaps::reason::Undecided;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Requirement, Status};
-use crate::verdict::reason::Undecided;
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// Checks that acknowledged writes survived.

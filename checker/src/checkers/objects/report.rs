@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::values::operation;
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{LabelledOperations, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
-use crate::verdict::reason::{Reason, Undecided};
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// An error is the reason why a key is unknown, unless it has an anomaly.

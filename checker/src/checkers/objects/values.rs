@@ -1,9 +1,9 @@
 //! Takes apart and formats the arguments and results of operations.
 
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{phrase, steps};
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::operation::Operation;
-use crate::verdict::reason::{Reason, Undecided};
 
 pub(super) fn operation(ledger: &Ledger, entry: &Entry) -> Operation {
     ledger.operation(ledger.entries().partition_point(|other| other.invoked < entry.invoked) as u32)

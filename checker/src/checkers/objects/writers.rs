@@ -5,8 +5,8 @@ use hashbrown::HashMap;
 use super::values::show;
 use super::{Decided, Report};
 use crate::AnomalyKind;
+use crate::gaps::reason::Reason;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::Reason;
 
 /// The operations that wrote each value of a key.
 #[derive(Default)]

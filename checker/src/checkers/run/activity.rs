@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Needs};
+use crate::gaps::reason::Reason;
 use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
 use crate::histories::results::has_result;
@@ -18,7 +19,6 @@ use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
 use crate::model::{FailedCas, Taken};
 use crate::operation::Operation;
-use crate::verdict::reason::Reason;
 
 /// Checks whether clients of a keyspace were served at all.
 pub struct Activity {

@@ -31,11 +31,11 @@ use crate::algorithms::service::cut::Cut;
 use crate::algorithms::service::refusal::{self, UnansweredRequests};
 use crate::algorithms::service::sides::{Duty, Sides};
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::operation::{Operation, Outcome};
-use crate::verdict::reason::Reason;
 
 use super::starvation::starved;
 

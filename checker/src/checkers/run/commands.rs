@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::operation::{Operation, Outcome};
-use crate::verdict::reason::Reason;
 
 /// Checks that every program of a test template ended well.
 #[derive(Clone, Copy, Debug, Default)]

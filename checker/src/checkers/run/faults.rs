@@ -14,9 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fault::FaultWindow;
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::count;
 use crate::history::History;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// Checks that the faults of the nemesis took effect.
 #[derive(Clone, Debug, Default)]

@@ -28,11 +28,11 @@ use crate::algorithms::durability::Act;
 use crate::algorithms::service::{asked, last_heal};
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ended, Text};
-use crate::verdict::reason::{Reason, Undecided};
 
 /// Fewer operations on one node or one key are too few for a verdict.
 const ASKED_MIN: usize = 5;

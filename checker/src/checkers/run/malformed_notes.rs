@@ -1,9 +1,9 @@
 //! Checks that the notes on which a verdict may depend can be read. One that cannot may hide a violation.
 
 use crate::finding::{Checker, Finding, Verdict};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::notes::{RunNote, decisive_error, first_error};
-use crate::verdict::reason::Reason;
 
 /// Makes a history unknown in which a note of the harness is malformed.
 #[derive(Clone, Copy, Debug, Default)]

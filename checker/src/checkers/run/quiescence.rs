@@ -13,9 +13,9 @@
 //! checkers report differences between replicas, but equal ones may be a coincidence.
 
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::notes::Quiesce;
-use crate::verdict::reason::Reason;
 
 /// Checks that the replicas came to rest before they were read.
 #[derive(Clone, Copy, Debug, Default)]

@@ -12,10 +12,10 @@
 //! the store.
 
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::Reaped;
-use crate::verdict::reason::Reason;
 
 /// Checks that tombstones were reaped.
 #[derive(Clone, Copy, Debug, Default)]

@@ -18,9 +18,9 @@
 use super::starvation::stalled;
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::notes::{CrashRecovery, CrashState, Limits, Probe, Quiesce, StarvedDeadline, Unserved};
-use crate::verdict::reason::Reason;
 
 /// Checks that the cluster came to rest after the last fault, and serves clients again.
 #[derive(Clone, Copy, Debug, Default)]

@@ -14,10 +14,10 @@
 use std::collections::BTreeSet;
 
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::notes::{Scale, ScaleDecision};
-use crate::verdict::reason::Reason;
 
 /// Checks that the cluster grew or shrank.
 #[derive(Clone, Copy, Debug, Default)]

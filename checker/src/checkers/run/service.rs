@@ -11,10 +11,10 @@ use crate::algorithms::service::{
     NO_TIMES, Outage, Recovery, Stretch, asked_by_load, last_heal, stretches,
 };
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, enumerate, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::Reason;
 
 /// Measures how well clients of a keyspace were served.
 pub struct Service {

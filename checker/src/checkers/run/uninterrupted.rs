@@ -17,10 +17,10 @@ use crate::AnomalyKind;
 use crate::algorithms::durability::Act;
 use crate::algorithms::service::{NO_TIMES, Outage, asked_by_load};
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::Reason;
 
 use super::starvation::starved;
 

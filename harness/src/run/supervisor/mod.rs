@@ -121,7 +121,7 @@ impl<'r> Supervisor<'r> {
     /// Waits until a pending election has ended or missed its deadline, and records the result.
     pub(crate) async fn finish_elections(&mut self) -> Result<()> {
         let start = Instant::now();
-        while self.elections.is_pending() && self.elections.may_wait(start.elapsed()) {
+        while self.elections.is_settling(start.elapsed()) {
             sleep(GLANCE).await;
             self.supervise().await?;
             self.fail_over().await?;

@@ -14,9 +14,8 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
     if run.session.is_none() || !run.plan.suite.expects_recovery() {
         return Ok(());
     }
-    // Time that the machine has lost does not count against an election.
-    let deadline = Instant::now() + 2 * run.plan.suite.recovery_timeout();
-    while supervisor.elections.is_settling() && Instant::now() < deadline {
+    let start = Instant::now();
+    while supervisor.elections.is_settling(start.elapsed()) {
         sleep(GLANCE).await;
         supervisor.poll().await?;
     }

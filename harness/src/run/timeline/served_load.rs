@@ -11,6 +11,8 @@ use anyhow::Result;
 use checker::notes::Period;
 use checker::{Function, Gap, History, Operation, Outcome, Reason};
 
+use workloads::WorkloadSpec;
+
 use crate::plan::Plan;
 use crate::plan::suite::{Load, Rate};
 use crate::run::evidence::workload_history::is_in;
@@ -35,6 +37,8 @@ pub(super) struct WorkingTime {
 /// The operations of one workload outside the faults.
 #[derive(Default)]
 struct Tally<'h> {
+    /// Whether a definite error may be the right answer to any operation.
+    may_refuse: bool,
     length: u64,
     /// The sum of the times that clients waited for replies.
     waited: u64,
@@ -61,10 +65,16 @@ impl WorkingTime {
     }
 
     fn gap(&self, load: &Load, history: &History) -> Option<Gap> {
-        let keyspace = load.workload.keyspace();
+        let spec = load.workload.without_command();
+        // Test commands take as long as they like, and report their own failures.
+        if matches!(spec, WorkloadSpec::TestTemplate(_)) {
+            return None;
+        }
+        let keyspace = spec.keyspace();
         let is_own = |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in(keyspace, key));
         let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
-        let mut tally = Tally::default();
+        let mut tally =
+            Tally { may_refuse: matches!(spec, WorkloadSpec::Custom(_)), ..Tally::default() };
         for period in self.periods_without_faults(history) {
             tally.add(&operations, period);
         }
@@ -123,10 +133,11 @@ impl<'h> Tally<'h> {
         let working: BTreeSet<_> =
             ended().filter(|it| it.is_ok()).map(|it| (&it.node, &it.f)).collect();
         // A follower may refuse all writes, and transactions abort because they conflict.
+        let may_refuse = self.may_refuse;
         let is_failure = |it: &&Operation| {
             !it.is_ok()
                 && working.contains(&(&it.node, &it.f))
-                && (&it.f, &it.outcome) != (&Function::Txn, &Outcome::Fail)
+                && !(it.outcome == Outcome::Fail && (may_refuse || it.f == Function::Txn))
         };
         self.length += end - first.began;
         self.waited +=

@@ -11,8 +11,9 @@ use store::Policy;
 use super::prediction::Prediction;
 use super::{Fault, theory};
 use crate::plan::suite::Suite;
+use crate::plan::suite::store_options::to_yaml_without_ignored;
 use crate::targets::Capability;
-use crate::trials::write_yaml;
+use crate::trials::write_text;
 
 /// The longest part of a directory's name that a row or column gives.
 const SLUG_MAX: usize = 60;
@@ -99,7 +100,7 @@ impl Cell {
     /// Writes the suite into the cell's directory below `parent`, and returns that directory.
     pub(super) fn write_suite(&self, parent: &Path) -> Result<PathBuf> {
         let directory = parent.join(&self.suite.suite);
-        write_yaml(&self.suite, &directory.join("suite.yaml"))?;
+        write_text(&to_yaml_without_ignored(&self.suite)?, &directory.join("suite.yaml"))?;
         Ok(directory)
     }
 

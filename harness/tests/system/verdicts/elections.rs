@@ -83,7 +83,7 @@ fn two_lasting_leaders_are_a_violation_only_with_a_deadline() {
     let mut suite = suite("n1|n3");
     assert_has(&run(&suite, 1), "but n1 and n3 each claimed to lead for");
     suite.as_object_mut().unwrap().remove("must-elect-within");
-    suite["phases"]["warm-up"] = json!("15s");
+    suite["timeouts"] = json!({ "recovery": "8s" });
     assert_has(&run(&suite, 2), "several-leaders");
     suite["waive"] = json!([{ "gap": "several-leaders", "reason": "every node takes writes" }]);
     assert_has(&run(&suite, 0), "several-leaders (every node takes writes)");

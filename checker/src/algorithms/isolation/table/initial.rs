@@ -12,9 +12,9 @@ use hashbrown::HashMap;
 use rayon::prelude::*;
 
 use super::{Access, Key, Table, Unwritten};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
-use crate::verdict::reason::Reason;
 
 /// Sets the initial values of the registers of `table` that are not known to begin with the given one.
 pub(super) fn infer(table: &mut Table<'_>) {

@@ -15,11 +15,11 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use super::step::{Action, StepParser};
+use crate::gaps::reason::Undecided;
 use crate::history::History;
 use crate::ledger::{Datum, Ended, Entry, Ledger, Text};
 use crate::level::ClientOrder;
 use crate::operation::Operation;
-use crate::verdict::reason::Undecided;
 
 /// A transaction, by its index in a [`Table`]. Indexes ascend with the invocations.
 pub(super) type Txn = u32;

@@ -9,8 +9,8 @@ use hashbrown::{HashMap, HashSet};
 use super::{Access, Key, KeyId, Table, Unwritten};
 use crate::algorithms::isolation::step::Action;
 use crate::event::Function;
+use crate::gaps::reason::Reason;
 use crate::ledger::{Datum, Ended, Entry, Ledger, Text};
-use crate::verdict::reason::Reason;
 
 /// What acknowledged transactions show about the invocations of unanswered ones.
 #[derive(Default)]

@@ -14,9 +14,9 @@ use super::{Basis, Succession, Version, Versions};
 use crate::algorithms::isolation::misread::{Misread, MisreadKind};
 use crate::algorithms::isolation::step::Action;
 use crate::algorithms::isolation::table::{Access, Key, Table, Unwritten};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
-use crate::verdict::reason::Reason;
 
 /// A read of the list.
 struct Read<'a> {

@@ -15,10 +15,10 @@ use smallvec::SmallVec;
 
 use super::misread::{Misread, MisreadKind};
 use super::table::{Access, Key, Table, Txn};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// One state of a key.
 #[derive(Clone, Debug)]

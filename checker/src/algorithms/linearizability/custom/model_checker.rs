@@ -9,13 +9,13 @@ use super::model::SequentialModel;
 use crate::AnomalyKind;
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, CUSTOM_MODEL, Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, abbreviate, enumerate, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
 use crate::operation::{Operation, Outcome};
 use crate::search::{Budget, Interval};
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 
 type Decoder<Context, T> = Box<dyn Fn(&Context, &Value) -> Option<T> + Send + Sync>;

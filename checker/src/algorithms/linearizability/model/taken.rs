@@ -9,10 +9,10 @@ use std::fmt::{Display, Formatter};
 use hashbrown::HashSet;
 
 use crate::event::Function;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::results::returns_number;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::model::ModelName;
-use crate::verdict::reason::{Reason, Undecided};
 
 /// The functions of a bank besides transfers and reads of all balances.
 const BANK: [&str; 3] = ["deposit", "withdraw", "partial-read"];

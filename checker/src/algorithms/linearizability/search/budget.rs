@@ -9,8 +9,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::gaps::reason::Reason;
 use crate::search::Effort;
-use crate::verdict::reason::Reason;
 
 /// The limits for the search of one key.
 #[derive(Clone, Debug)]

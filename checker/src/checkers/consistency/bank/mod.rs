@@ -17,11 +17,11 @@ use crate::algorithms::isolation::amount::Amount;
 use crate::algorithms::isolation::bank_setup::BankSetup;
 use crate::event::Function;
 use crate::finding::{Anomaly, Checker, Finding};
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{LabelledOperations, count, grouped};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
-use crate::verdict::reason::{Reason, Undecided};
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// What a negative balance means.

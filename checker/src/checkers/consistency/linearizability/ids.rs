@@ -7,10 +7,10 @@ use super::way::By;
 use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Entry};
 use crate::model::no_such;
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::KeyResult;
 
 impl Key<'_> {

@@ -8,11 +8,11 @@ use crate::algorithms::linearizability::origin;
 use crate::checkers::objects::counter;
 use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::results::returns_number;
 use crate::ledger::Ledger;
 use crate::model::{Counter, FailedCas, Queue, Register, UnorderedQueue};
 use crate::search::{Budget, Found, observed, order, recorded, search};
-use crate::verdict::reason::{Reason, Undecided};
 use crate::verdict::tally::KeyResult;
 use crate::zones::{self, Zoned};
 

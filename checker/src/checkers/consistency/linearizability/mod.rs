@@ -25,6 +25,7 @@ use self::key::{Key, Ruling};
 use self::way::how;
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Needs};
+use crate::gaps::reason::Reason;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger, OfKey};
@@ -33,7 +34,6 @@ use crate::model::{
     UnorderedQueue, lacks_values,
 };
 use crate::search::Budget;
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::Tally;
 
 pub(super) const NAME: &str = "linearizability";

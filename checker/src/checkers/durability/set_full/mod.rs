@@ -29,12 +29,12 @@ use crate::algorithms::durability::{
     Decision, Element, Elements, Fate, Key, Origins, Usage, obligations,
 };
 use crate::finding::{Anomaly, AwaitedData, Checker, Finding, Needs};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, began, count, grouped, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::notes::RoundKind;
 use crate::verdict::obligation::{Obligation, Requirement, Status};
-use crate::verdict::reason::Reason;
 use crate::verdict::tally::{KeyResult, Tally};
 
 /// The rounds that read a set as clients do.

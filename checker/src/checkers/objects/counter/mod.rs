@@ -17,8 +17,8 @@ pub(crate) use self::totals::linearize;
 use self::totals::{interpret, totals_are_distinct};
 use self::window::{for_each_read, read_is_a_possible_sum};
 use super::{Decided, Report};
+use crate::gaps::reason::Reason;
 use crate::ledger::Entry;
-use crate::verdict::reason::Reason;
 
 pub(crate) fn check(report: &mut Report<'_>, entries: &[&Entry]) -> Decided {
     check_with(report, entries, check_sums)

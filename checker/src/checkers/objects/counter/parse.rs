@@ -8,9 +8,9 @@ use super::sums::Bounds;
 use crate::checkers::objects::Decided;
 use crate::checkers::objects::values::unsupported;
 use crate::event::Function;
+use crate::gaps::reason::Reason;
 use crate::histories::number::canonical;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::Reason;
 
 /// With fractions, a read may be off by this part of all amounts, as floating-point sums are.
 const ROUNDING_DIVISOR: i128 = 1_000_000_000;

@@ -10,11 +10,11 @@ use crate::checkers::objects::values::{operation, show};
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
 use crate::finding::Anomaly;
+use crate::gaps::reason::Reason;
 use crate::histories::prose::LabelledOperations;
 use crate::histories::results::returns_number;
 use crate::ledger::{Entry, Ledger};
 use crate::search::{Automaton, Budget, Found, Interval, Meter, Stuck, metered};
-use crate::verdict::reason::Reason;
 
 /// The most results that a counterexample of the search shows.
 const RESULTS_SHOWN: usize = 4;

@@ -17,11 +17,11 @@ mod violation;
 use self::index::Index;
 use self::replay::Stop;
 use crate::finding::{Checker, Finding};
+use crate::gaps::reason::Reason;
 use crate::histories::etcd::{EtcdReport, Operation};
 use crate::histories::prose::{abbreviate, count, grouped, ms};
 use crate::history::History;
 use crate::search::Budget;
-use crate::verdict::reason::Reason;
 
 /// Checks the guards, lists, revisions, leases and compactions of an etcd report.
 pub(crate) struct EtcdModel(pub(crate) Budget);

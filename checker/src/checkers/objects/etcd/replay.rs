@@ -11,10 +11,10 @@ use super::store::Store;
 use super::unanswered::{Candidate, Gap, apply_any, explains};
 use super::violation::{Checked, Violation, describe_sighting};
 use crate::AnomalyKind;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::etcd::Operation;
 use crate::histories::prose::{abbreviate, enumerate};
 use crate::search::{Budget, Spent};
-use crate::verdict::reason::{Reason, Undecided};
 
 /// The search may take this many steps more than the first pass did.
 const SEARCH_STEPS: usize = 100_000;

@@ -17,9 +17,9 @@ use super::values::field;
 use super::{Decided, Report};
 use crate::AnomalyKind;
 use crate::event::Function;
+use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, ms};
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::Reason;
 
 /// A server may refuse a free lock, for example under contention. This many times is suspect.
 const SUSPECT_REFUSALS: usize = 3;

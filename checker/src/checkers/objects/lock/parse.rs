@@ -7,9 +7,9 @@ use hashbrown::HashMap;
 use crate::checkers::objects::Decided;
 use crate::checkers::objects::values::{field, name, show, unsupported};
 use crate::event::Function;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::results::returns_number;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::{Reason, Undecided};
 
 /// The requests to one lock.
 #[derive(Default)]

@@ -8,9 +8,9 @@ use crate::AnomalyKind;
 use crate::checkers::objects::frontier::Mark;
 use crate::checkers::objects::values::show;
 use crate::checkers::objects::{Decided, Report};
+use crate::gaps::reason::Reason;
 use crate::histories::rounds::{RecordedRound, Rounds};
 use crate::ledger::Entry;
-use crate::verdict::reason::Reason;
 
 pub(super) const LOST: AnomalyKind = AnomalyKind::LostRecord;
 const ON_EVERY_NODE: &str = "as did every node that answered";

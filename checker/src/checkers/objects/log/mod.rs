@@ -24,10 +24,10 @@ use super::values::show;
 use super::{Decided, Report};
 use crate::AnomalyKind;
 use crate::finding::{AwaitedData, Checker, Finding, Needs, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::keyspace::Keyspace;
-use crate::verdict::reason::Reason;
 
 /// Checks the logs of a keyspace.
 pub(crate) struct Log {

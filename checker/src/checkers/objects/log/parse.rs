@@ -16,10 +16,10 @@ use super::consumer::{Consumer, Cursor};
 use super::partition::{Partition, Pass, Poll, Rebalance, Record, Send};
 use crate::checkers::objects::values::{field, members, name, pair, unsupported};
 use crate::checkers::objects::{Decided, Report};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::steps;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, Text};
-use crate::verdict::reason::Reason;
 
 /// The key of an event, and the key within its steps or nil.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

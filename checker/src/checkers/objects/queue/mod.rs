@@ -15,10 +15,10 @@ use super::{Decided, PerKey, Report};
 use crate::AnomalyKind;
 use crate::event::Function;
 use crate::finding::{AwaitedData, Checker, Finding, Needs};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::count;
 use crate::history::History;
 use crate::ledger::Entry;
-use crate::verdict::reason::Reason;
 
 const LOST: AnomalyKind = AnomalyKind::LostElement;
 

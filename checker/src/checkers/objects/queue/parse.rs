@@ -9,9 +9,9 @@ use crate::checkers::objects::values::{members, name, operation, pair, show, uns
 use crate::checkers::objects::writers::Writers;
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
+use crate::gaps::reason::Reason;
 use crate::ledger::{Datum, Entry, Ledger, Text};
 use crate::notes::Followers;
-use crate::verdict::reason::Reason;
 
 /// The operations on one queue, in order of invocation.
 #[derive(Default)]

@@ -19,11 +19,11 @@ use super::values::field;
 use super::{Decided, Report};
 use crate::AnomalyKind;
 use crate::finding::{Checker, Finding, Verdict};
+use crate::gaps::reason::Reason;
 use crate::histories::prose::ms;
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Entry, Ledger};
-use crate::verdict::reason::Reason;
 
 /// The highest known revision over time.
 type Revisions<'h> = Frontier<'h, i64>;

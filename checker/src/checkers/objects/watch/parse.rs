@@ -17,9 +17,9 @@ use std::collections::BTreeMap;
 use crate::checkers::objects::Decided;
 use crate::checkers::objects::values::{field, members, name, unsupported};
 use crate::checkers::objects::writers::Writers;
+use crate::gaps::reason::{Reason, Undecided};
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger};
-use crate::verdict::reason::{Reason, Undecided};
 
 const REVISION_ZERO: &str = "revision 0 may mean the first or the latest; use revisions from 1";
 

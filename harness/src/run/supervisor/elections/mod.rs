@@ -21,8 +21,6 @@ use crate::plan::suite::Suite;
 use crate::run::history::recorder::Recorder;
 use crate::run::nemesis::Nemesis;
 
-/// Without a deadline, several leaders are a symptom after this time.
-const RIVALRY_MAX: Duration = Duration::from_secs(5);
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
 const DEADLINES_MAX: u32 = 4;
 
@@ -44,12 +42,7 @@ impl ElectionWatch {
         ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
-            // Without a workload, the cluster only has to settle. Sentinel takes ten seconds to demote an old primary.
-            rivalry_max: if suite.workloads.is_empty() {
-                suite.recovery_timeout()
-            } else {
-                RIVALRY_MAX
-            },
+            rivalry_max: suite.recovery_timeout(),
             led_groups: BTreeSet::new(),
             suspicions: BTreeMap::new(),
             has_missed_deadline: false,
@@ -95,9 +88,12 @@ impl ElectionWatch {
         self.suspicions.values().any(|it| !it.has_separate_shards())
     }
 
-    /// Whether a connected majority has yet to settle on one leader, and still has time for that.
-    pub(crate) fn is_settling(&self) -> bool {
-        self.is_pending() && !self.has_missed_deadline
+    /// Whether the end of a run, which has been due for `waited`, must wait for a majority to settle on one leader.
+    pub(crate) fn is_settling(&self, waited: Duration) -> bool {
+        // Time that the machine has lost does not count against rivals.
+        let awaits_demotion =
+            self.deadline.is_none() && !self.has_missed_deadline && waited < self.rivalry_max * 2;
+        self.is_pending() && (awaits_demotion || self.may_wait(waited))
     }
 
     /// Whether a step that has been due for `waited` may still wait for an election.

@@ -4,7 +4,7 @@
 //! recorded in histories and results, so they never change. Each section is a macro that adds its rows
 //! and calls the next one.
 
-use crate::verdict::gap::GapKind;
+use crate::gaps::gap::GapKind;
 
 macro_rules! reasons {
     ($($section:literal {

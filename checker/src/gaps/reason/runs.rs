@@ -128,7 +128,7 @@ macro_rules! with_runs {
         }
         SeveralLeaders "several-leaders" {
             kind: Symptom,
-            meaning: "Connected nodes each passed the `leader` check for more than five seconds.",
+            meaning: "Connected nodes each passed the `leader` check for longer than `timeouts.recovery`.",
             remedy: "Fix the check if only one of them leads. With `must-elect-within`, this is a violation.",
         }
         NodeKeepsExiting "node-keeps-exiting" {
