@@ -16,7 +16,27 @@ const SUCCESSES: [&str; 5] = [
 ];
 
 /// Paths and lines that name a success without deciding on one. An empty line stands for all.
-const EXEMPT: &[(&str, &str)] = &[("checker/src/verdict/ruling.rs", "")];
+const EXEMPT: &[(&str, &str)] = &[
+    ("checker/src/verdict/ruling.rs", ""),
+    // The verdict on one isolation level, which is no result.
+    ("checker/src/algorithms/isolation/mod.rs", ""),
+    // These combine, accept or read back the verdicts of the rule.
+    ("harness/src/trials/batch/standing.rs", "Conclusion::"),
+    ("results/src/snapshot/normalized.rs", ".or_insert("),
+    ("harness/src/cli/snapshot/mod.rs", "== Status::Unknown"),
+    ("harness/test/src/report.rs", "\"valid\""),
+    // These list, count, match or colour them.
+    ("checker/src/selection/survey.rs", "\"satisfied\""),
+    ("results/src/batch/status.rs", ""),
+    ("results/src/counterexample/explanation.rs", ", _)"),
+    ("results/src/report/", "[Verdict::"),
+    ("results/src/report/", "style.verdict("),
+    ("harness/src/cli/", "[Verdict::"),
+    ("harness/src/cli/bisect.rs", "expected"),
+    ("harness/src/cli/serve/", "!= State::"),
+    ("harness/src/trials/crash_points/live.rs", "    Verdict::Valid"),
+    ("harness/src/trials/selftest/", "count"),
+];
 
 fn is_production(name: &str) -> bool {
     name.contains("/src/") && !is_test(name) && !name.starts_with("ci/")

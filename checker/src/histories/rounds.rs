@@ -13,7 +13,7 @@ use crate::operation::Operation;
 /// The rounds of all keyspaces, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Rounds {
-    rounds: Vec<RecordedRound>,
+    all: Vec<RecordedRound>,
     without_local_reads: Vec<String>,
     /// The nodes that have answered the reads of some keys, and kept failing those of others.
     partly_readable: Vec<String>,
@@ -73,21 +73,18 @@ impl Rounds {
             history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect();
         let partly_readable =
             history.notes_of::<Limits>().filter_map(|it| it.partly_readable).collect();
-        Rounds { rounds, without_local_reads, partly_readable }
+        Rounds { all: rounds, without_local_reads, partly_readable }
     }
 
     /// Returns the rounds in order.
     pub fn all(&self) -> &[RecordedRound] {
-        &self.rounds
+        &self.all
     }
 
     /// Returns the round of the operation on `key` that was invoked on `line`.
     pub(crate) fn at(&self, key: &str, line: usize) -> Option<&RecordedRound> {
-        let begun = self.rounds.partition_point(|it| it.lines.start <= line);
-        self.rounds[..begun]
-            .iter()
-            .rfind(|it| it.has_key(key))
-            .filter(|it| it.lines.contains(&line))
+        let begun = self.all.partition_point(|it| it.lines.start <= line);
+        self.all[..begun].iter().rfind(|it| it.has_key(key)).filter(|it| it.lines.contains(&line))
     }
 
     /// Returns the round of `operation`.

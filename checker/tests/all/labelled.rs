@@ -78,7 +78,7 @@ pub(crate) fn judge(recorded: &Recorded) -> Finding {
     if recorded.folder == "check" {
         let panel = for_history(&recorded.history, &unasked());
         let findings = check_all(&recorded.history, &panel).into_iter();
-        return findings.max_by_key(|finding| finding.verdict()).expect("`Activity` always runs");
+        return findings.max_by_key(Finding::verdict).expect("`Activity` always runs");
     }
     let judge: Box<dyn Checker> = match recorded.folder.as_str() {
         "set-full" => Box::new(SetFull::new(all())),

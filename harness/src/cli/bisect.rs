@@ -126,13 +126,15 @@ fn search(
         });
     }
     let candidates = &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?];
-    let (verdict, answer) = if let [first] = candidates {
-        (Verdict::Valid, format!("{} is the first bad build", first.display()))
+    let answer = if let [first] = candidates {
+        format!("{} is the first bad build", first.display())
     } else {
         let head = "Builds without a verdict were skipped. The first bad build is one of:";
         let names = itertools::join(candidates.iter().map(|it| it.display()), "\n  ");
-        (Verdict::Unknown, format!("{head}\n  {names}"))
+        format!("{head}\n  {names}")
     };
+    let gap = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
+    let verdict = Verdict::of(false, gap.as_slice());
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);

@@ -320,7 +320,7 @@ fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     }
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let suite = Suite::parse(embedded.name, embedded.text);
-        let about = suite.map(|suite| suite.about).unwrap_or_default();
+        let about = suite.map_or_default(|suite| suite.about);
         let name = embedded.name;
         say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
     }

@@ -108,7 +108,8 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         trials::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
     // The case is the search, which has succeeded.
-    let case = reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::Valid);
+    let case =
+        reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::of(false, &[]));
     reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
     Ok(0)
 }

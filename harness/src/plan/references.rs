@@ -37,7 +37,9 @@ pub(crate) fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
 pub(crate) fn register(file: Option<&str>, text: &str) {
     match yaml::parse::<Value>(text) {
         Ok(document) => {
-            file.into_iter().for_each(|it| secrets::add_yaml_file(it.as_ref()));
+            if let Some(file) = file {
+                secrets::add_yaml_file(file.as_ref());
+            }
             secrets::add_document(&document);
         }
         // The error quotes the text.

@@ -121,7 +121,7 @@ impl<'r> Conductor<'r> {
         self.supervisor.record_crashes()?;
         let assertions = self.supervisor.cluster.stop_with_assertions().await?;
         self.supervisor.record_crashes()?;
-        let mut marks = assertions::record(run.recorder, assertions, run.clients)?;
+        let mut marks = assertions::record(run.recorder, &assertions, run.clients)?;
         self.record_log_matches()?;
         marks.extend(marks::collect(&run.plan.suite, run.directory, &counters)?);
         if !marks.is_empty() {
@@ -160,7 +160,7 @@ impl Drop for Conductor<'_> {
         let _ = self.machine.record_late_stall(recorder);
         let _ = self.supervisor.elections.record_remaining();
         let _ = self.record_log_matches();
-        let _ = assertions::record(recorder, self.supervisor.cluster.local_assertions(), clients);
+        let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
     }
 }
 

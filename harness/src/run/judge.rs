@@ -198,7 +198,7 @@ mod tests {
             let history = History::parse(lines.replace(from, to).as_bytes()).unwrap();
             let findings = judge_run(&plan, &history, &Budget::default());
             assert_eq!(
-                Verdict::worst(findings.iter().map(|it| it.verdict())),
+                Verdict::worst(findings.iter().map(Finding::verdict)),
                 verdict,
                 "{findings:?}"
             );
@@ -210,7 +210,7 @@ mod tests {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let history = History::parse(&b""[..]).expect("an empty history");
         let findings = judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
-        let of = |name| findings.iter().find(|f| f.checker == name).map(|f| f.verdict());
+        let of = |name| findings.iter().find(|f| f.checker == name).map(Finding::verdict);
         assert_eq!(of("quiescence"), Some(Verdict::Unknown));
         assert_eq!(of("faults"), Some(Verdict::Unknown));
         assert_eq!(of("reaping"), None, "the suite does not ask for reaping");

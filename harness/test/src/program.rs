@@ -117,8 +117,7 @@ impl Program {
     /// Returns an error with `message`, unless the program is to blame.
     pub(crate) fn failure(&self, message: String) -> Error {
         let help = self.command(&["run".into(), "--help".into()]).output();
-        let help =
-            help.map(|it| String::from_utf8_lossy(&it.stdout).into_owned()).unwrap_or_default();
+        let help = help.map_or_default(|it| String::from_utf8_lossy(&it.stdout).into_owned());
         if REQUIRED_OPTIONS.iter().all(|it| help.split_whitespace().any(|word| word == *it)) {
             return Error(message);
         }

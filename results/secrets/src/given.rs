@@ -38,7 +38,9 @@ impl Registry {
 
     pub(crate) fn inherit(&mut self, list: &str) {
         let entries: Vec<Entry> = serde_yaml::from_str(list).unwrap_or_default();
-        entries.into_iter().for_each(|it| self.add_given(it));
+        for entry in entries {
+            self.add_given(entry);
+        }
     }
 
     /// Returns the path under which its secrets are registered, if it is a YAML file.

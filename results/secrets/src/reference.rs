@@ -134,7 +134,7 @@ impl Variable {
     fn reference(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         let file = self.file.as_deref().map(|it| it.strip_prefix(&here).unwrap_or(it));
-        let file = file.map(|it| format!("@{}", it.display())).unwrap_or_default();
+        let file = file.map_or_default(|it| format!("@{}", it.display()));
         format!("{OPENING}{}{file}}}", self.name)
     }
 }

@@ -119,7 +119,7 @@ impl Report {
     }
 
     fn numbers(&self) -> String {
-        let shard = self.shard.as_ref().map(|shard| format!("Shard {shard}, ")).unwrap_or_default();
+        let shard = self.shard.as_ref().map_or_default(|shard| format!("Shard {shard}, "));
         format!("{shard}{}.", self.totals().describe(self.noun()))
     }
 

@@ -209,7 +209,7 @@ impl Run {
     /// Sets the message and the details from the worst of `findings`.
     fn describe(&mut self, findings: &[Finding], run: Option<&Summary>) {
         let (faults, contexts) = run.map_or_default(|it| (&*it.faults, &*it.contexts));
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         if verdict == Verdict::Valid {
             self.message.clear();
             self.details.clear();
@@ -230,7 +230,7 @@ impl Run {
 
     /// Sets the fields that say what has failed.
     fn identify(&mut self, findings: &[Finding], symptoms: &[Symptom]) {
-        let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         let worst: Vec<_> = findings.iter().filter(|it| it.verdict() == verdict).cloned().collect();
         let unlisted = symptoms.iter().filter(|it| !it.known).map(|it| &it.signature);
         self.fingerprint = (verdict != Verdict::Valid).then(|| fingerprint(unlisted, &worst));
@@ -275,7 +275,7 @@ impl Run {
     /// Returns the result in a line: `valid      smoke, seed 7 (31.0 s)`.
     pub fn line(&self) -> String {
         let took = quantity::duration(self.duration_ms);
-        let retries = self.retries().map(|it| format!(", after {it}")).unwrap_or_default();
+        let retries = self.retries().map_or_default(|it| format!(", after {it}"));
         format!("{:<9}  {} ({took}){retries}", self.status.word(), self.title())
     }
 

@@ -194,10 +194,10 @@ impl Step {
                 .iter()
                 .map(|it| (it.name.clone(), it.answered.iter().sum()))
                 .collect(),
-            periods: timeline
-                .map(|it| Period::ALL.map(|period| PeriodFigures::of(recording, it, period)).into())
-                .unwrap_or_default(),
-            disturbances: timeline.map(Timeline::figures).unwrap_or_default(),
+            periods: timeline.map_or_default(|it| {
+                Period::ALL.map(|period| PeriodFigures::of(recording, it, period)).into()
+            }),
+            disturbances: timeline.map_or_default(Timeline::figures),
         }
     }
 

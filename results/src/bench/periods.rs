@@ -182,7 +182,7 @@ fn lines(timeline: &Timeline, class: &str, value: &dyn Fn(&Bin, f64) -> Option<f
 
 fn spectra(timeline: &Timeline, disturbance: usize) -> String {
     let segments = [0, 2 * disturbance + 1, 2 * disturbance + 2];
-    let latencies: [Latencies; 3] = segments
-        .map(|it| timeline.sample_of_segment(it).map(super::Sample::plotted).unwrap_or_default());
+    let latencies: [Latencies; 3] =
+        segments.map(|it| timeline.sample_of_segment(it).map_or_default(super::Sample::plotted));
     spectrum(&Period::ALL.iter().map(Period::to_string).zip(&latencies).collect_vec())
 }

@@ -86,7 +86,7 @@ impl Recording {
     /// Returns the operations of a period, or without one those of the whole step.
     pub fn sample(&self, period: Option<Period>) -> Sample {
         match period {
-            Some(period) => self.timeline.as_ref().map(|it| it.sample(period)).unwrap_or_default(),
+            Some(period) => self.timeline.as_ref().map_or_default(|it| it.sample(period)),
             None => Sample {
                 duration: self.duration,
                 queue_growth: self.queue_growth,

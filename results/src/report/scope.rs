@@ -77,7 +77,7 @@ impl<'a> Scope<'a> {
         }
         if let Some(command) = summary.leading_command() {
             scope.verdict = command.word();
-            scope.colour = if command.has_passed() { Verdict::Valid } else { Verdict::Invalid };
+            scope.colour = Verdict::of(!command.has_passed(), &[]);
             scope.meaning = format!("{} {}", command.sentence(), scope.meaning);
         } else if let Some(command) = &summary.command {
             scope.meaning = format!("{} {}", scope.meaning, command.sentence());

@@ -205,7 +205,7 @@ fn limits(summary: &Summary, style: Style) -> String {
 
 /// Renders the findings on a history for a terminal. `faults` are those that the history names.
 pub fn findings_text(findings: &[Finding], faults: &[FaultWindow], style: Style) -> String {
-    let verdict = Verdict::worst(findings.iter().map(|finding| finding.verdict()));
+    let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
     headline(
         wording::verdict(verdict),
         verdict,

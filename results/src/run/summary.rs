@@ -174,7 +174,7 @@ impl Summary {
         let mut latencies: Vec<u64> = history.operations().iter().filter_map(latency).collect();
         Summary {
             run: info.clone(),
-            verdict: Verdict::worst(findings.iter().map(|finding| finding.verdict())),
+            verdict: Verdict::worst(findings.iter().map(Finding::verdict)),
             duration_ms: last / 1_000_000,
             operations,
             ok_per_second: per_second(operations.ok, last),

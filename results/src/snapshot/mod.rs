@@ -136,7 +136,7 @@ impl fmt::Display for Snapshot {
 }
 
 fn worst<'f>(findings: impl IntoIterator<Item = &'f Finding>) -> Verdict {
-    Verdict::worst(findings.into_iter().map(|it| it.verdict()))
+    Verdict::worst(findings.into_iter().map(Finding::verdict))
 }
 
 /// Anomalies are listed by keyspace, because timing decides which of its checkers notices one.
@@ -148,7 +148,7 @@ fn failure_kinds(findings: &[Finding]) -> BTreeSet<String> {
         if finding.anomalies.is_empty() {
             kinds.insert(format!("{}: {}", finding.verdict(), qualified_name(finding)));
         }
-        let place = finding.keyspace.as_ref().map(|it| format!(" in {it}")).unwrap_or_default();
+        let place = finding.keyspace.as_ref().map_or_default(|it| format!(" in {it}"));
         for anomaly in &finding.anomalies {
             let message = counterexample::message(anomaly).map(|it| format!(": {it}"));
             kinds.insert(format!(

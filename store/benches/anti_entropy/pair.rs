@@ -163,5 +163,5 @@ impl Other for &Beside {
 
 /// CPU time that this thread has used.
 pub(crate) fn worked() -> Duration {
-    ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default()
+    ClockId::CLOCK_THREAD_CPUTIME_ID.now().map_or_default(Duration::from)
 }

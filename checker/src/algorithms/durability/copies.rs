@@ -68,7 +68,7 @@ impl<'h> Copies<'h> {
         if promised.map_or(self.failed.is_empty(), |promised| answered >= promised) {
             return None;
         }
-        let wanted = promised.map(|promised| format!(" of {promised}")).unwrap_or_default();
+        let wanted = promised.map_or_default(|promised| format!(" of {promised}"));
         if self.failed.is_empty() && self.disowned > 0 {
             return Some(Reason::ReplicaCount.because(format!(
                 "{answered}{wanted} replicas were read, and the other nodes said that they are none"

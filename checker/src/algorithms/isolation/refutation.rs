@@ -56,7 +56,7 @@ impl Refutation {
         } else {
             (AnomalyKind::NoVersionOrder, AnomalyKind::NoVersionOrder.name().to_owned())
         };
-        Refutation { level, txns, cases, kind, name }
+        Refutation { level, txns, cases, name, kind }
     }
 }
 

@@ -100,7 +100,7 @@ impl Checker for Pipelines {
             } else {
                 match replay(operation, reply) {
                     Ok(left) => complete.extend(left.map(|left| (key, (operation, left)))),
-                    Err(anomaly) => anomalies.push(anomaly),
+                    Err(anomaly) => anomalies.push(*anomaly),
                 }
             }
         }
@@ -137,7 +137,7 @@ fn validate_commands(key: &str, pipeline: &Operation) -> Result<(), String> {
 }
 
 /// Compares `replies` with those of a map. Returns the last value of [`READ_KEY`], if every command was answered.
-fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Anomaly> {
+fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>, Box<Anomaly>> {
     let Some(commands) = pipeline::commands(pipeline) else { return Ok(None) };
     // Surplus replies become part of the last one, which is then wrong.
     let mut replies = replies.splitn(commands.clone().count(), Pipelines::SEPARATOR);
@@ -150,7 +150,7 @@ fn replay<'o>(pipeline: &'o Operation, replies: &str) -> Result<Option<&'o str>,
             let because = format!(
                 "Command {number}, `{command}`, returned {reply}. After the commands before it, it must return {expected}."
             );
-            return Err(anomaly(AnomalyKind::WrongPipelinedReply, &[pipeline], because));
+            return Err(Box::new(anomaly(AnomalyKind::WrongPipelinedReply, &[pipeline], because)));
         }
     }
     Ok(Some(map.get(READ_KEY)))

@@ -220,7 +220,7 @@ impl<'h> Stale<'h> {
                  {early}, {} after it was acknowledged: a contradiction.",
                 cast.introduction(),
                 cast.before(&missed, &read),
-                missed.replaced().map(unread).unwrap_or_default(),
+                missed.replaced().map_or_default(unread),
                 ms(self.late()),
             ),
         )

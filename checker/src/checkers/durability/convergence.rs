@@ -166,7 +166,7 @@ fn divergence(copies: &Copies<'_>, was_deleted: bool) -> Option<Anomaly> {
 
 /// Describes a copy: `n1 holds {1 2} (version a)`.
 fn holding(copy: &Operation) -> String {
-    let value = copy.reply().map(shorten).unwrap_or_default();
+    let value = copy.reply().map_or_default(shorten);
     let version = copy.version.as_deref().filter(|version| !version.is_empty());
     let version = version.map(|version| format!(" (version {version})"));
     let node = copy.node.as_deref().unwrap_or("a node");

@@ -151,7 +151,7 @@ fn explain(found: &Return<'_>) -> Anomaly {
         format!("it had read {value}, which only {} wrote", cast.label(&write))
     } else {
         let held = "one of the replicas that it read held that value or a successor";
-        let held = removal.replaced().map(|_| format!("; and {held}")).unwrap_or_default();
+        let held = removal.replaced().map_or_default(|_| format!("; and {held}"));
         format!("{}{held}", cast.before(&write, &removal))
     };
     Anomaly::new(
@@ -163,8 +163,8 @@ fn explain(found: &Return<'_>) -> Anomaly {
              because {}. However {late} shows {}: {value} was resurrected.{}",
             cast.introduction(),
             cast.before(&removal, &read),
-            read.reply().map(shorten).unwrap_or_default(),
-            found.winner.map(|it| it.explain(&cast)).unwrap_or_default(),
+            read.reply().map_or_default(shorten),
+            found.winner.map_or_default(|it| it.explain(&cast)),
         ),
     )
 }

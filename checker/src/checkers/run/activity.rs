@@ -96,7 +96,7 @@ impl Checker for Activity {
         let asked = count(seen.all.asked, "operation");
         let result = if let Some(why) = seen.idle(self.needs_updates) {
             let errors = self.most_frequent_error(history);
-            let errors = errors.map(|error| format!("; most often: {error}")).unwrap_or_default();
+            let errors = errors.map_or_default(|error| format!("; most often: {error}"));
             Reason::NothingSucceeded
                 .unknown(format!("nothing was checked: {asked} invoked, {why}{errors}"))
         } else if seen.is_blind(self.counts_replica_reads) && history.etcd_report().is_none() {
@@ -110,10 +110,8 @@ impl Checker for Activity {
                 (count(seen.all.ok - seen.reads.ok, "update"), count(seen.reads.ok, "read"));
             Ok(format!("{asked} invoked, {updates} and {reads} acknowledged"))
         };
-        let taken = self
-            .taken
-            .map(|it| format!("; inferred model: {it}; override with -m"))
-            .unwrap_or_default();
+        let taken =
+            self.taken.map_or_default(|it| format!("; inferred model: {it}; override with -m"));
         let result = result.map(|it| it + &taken).map_err(|it| it.followed_by(&taken));
         Finding::of(self.name(), result).in_keyspace(&self.keyspace)
     }

@@ -127,7 +127,7 @@ fn letter(f: &Function) -> char {
 /// `process 0 writes 1 at n1 (1.000–2.000 ms)`.
 pub(crate) fn phrase(operation: &Operation) -> String {
     let node = operation.node.as_deref();
-    let at = node.map(|node| format!(" at {}", abbreviate(node))).unwrap_or_default();
+    let at = node.map_or_default(|node| format!(" at {}", abbreviate(node)));
     let argument = shorten(&operation.argument);
     let results = operation.reply().and_then(|reply| steps::steps(reply, true));
     let results = results.or_else(|| object_operation(operation).map(|it| abbreviate(&it)));
@@ -172,7 +172,7 @@ pub(crate) fn phrase(operation: &Operation) -> String {
 /// Describes the siblings that an update had read and replaced, if known.
 fn instead(operation: &Operation) -> String {
     let read = operation.replaced().and(operation.reply());
-    read.map(|read| format!(" over {}", shorten(read))).unwrap_or_default()
+    read.map_or_default(|read| format!(" over {}", shorten(read)))
 }
 
 fn span(operation: &Operation) -> String {

@@ -26,7 +26,7 @@ pub(crate) fn history(text: &str) -> History {
 /// Returns the names of the anomalies, or else the verdict.
 pub(super) fn outcome(findings: &[Finding]) -> String {
     let names: Vec<_> = findings.iter().flat_map(|it| &it.anomalies).map(|it| &*it.name).collect();
-    let verdict = Verdict::worst(findings.iter().map(|it| it.verdict()));
+    let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
     if names.is_empty() { verdict.to_string() } else { names.join(", ") }
 }
 

@@ -53,7 +53,9 @@ pub(super) fn issue(
     match Ruling::of_findings(findings).verdict() {
         Verdict::Valid => return Ok(gap.map(|it| Finding::unknown("certificate", &it))),
         Verdict::Invalid => {
-            gap.iter().for_each(|it| print_error(&format!("warning: {}", it.detail)))
+            if let Some(gap) = gap {
+                print_error(&format!("warning: {}", gap.detail));
+            }
         }
         Verdict::Unknown => {}
     }
@@ -73,7 +75,7 @@ pub(super) fn verify(
     let verdict = certificate::verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     let property = certificate.property;
-    let saved = run.map(Reproduction::saved_findings).unwrap_or_default();
+    let saved = run.map_or_default(Reproduction::saved_findings);
     ensure!(
         verdict != Verdict::Valid
             || !saved.iter().any(|it| is_about(it, property) && it.verdict() == Verdict::Invalid),
@@ -103,7 +105,7 @@ pub(super) fn verify(
 fn unproven(certificate: &Certificate) -> Option<Undecided> {
     certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
         let Claim::Unknown { why } = claim else { return None };
-        let key = key.as_ref().map(|it| format!(" of {it}")).unwrap_or_default();
+        let key = key.as_ref().map_or_default(|it| format!(" of {it}"));
         let property = certificate.property;
         Some(
             Reason::Unproven

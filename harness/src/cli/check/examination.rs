@@ -154,7 +154,9 @@ impl Examination<'_> {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
         if is_violated(&selected) {
-            checker::mixed_types(&reading.history).into_iter().for_each(|it| self.warn(it));
+            for warning in checker::mixed_types(&reading.history) {
+                self.warn(warning);
+            }
         }
         self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
         self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;

@@ -50,7 +50,9 @@ impl HistoryResult<'_> {
         waivers: &[Waiver],
     ) -> HistoryResult<'a> {
         let Selected { mut findings, not_checked } = selected;
-        findings.iter_mut().for_each(|finding| finding.waive(waivers));
+        for finding in findings.as_mut_slice() {
+            finding.waive(waivers);
+        }
         let ruling = Ruling::of_findings(&findings);
         let needs_remedies = !ruling.is_violated && !findings.is_empty();
         let undecided = if needs_remedies { &ruling.undecided[..] } else { &[] };

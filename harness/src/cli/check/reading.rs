@@ -94,7 +94,7 @@ fn read_in(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<Reading> {
-    let name = files.first().map(|file| file.display().to_string()).unwrap_or_default();
+    let name = files.first().map_or_default(|file| file.display().to_string());
     let began = Instant::now();
     let mut counting = ProgressReader { source: open(files)?, bytes: 0, told: began };
     let options = Options { format, name: Some(&name), independent, order };

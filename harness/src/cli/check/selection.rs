@@ -111,7 +111,7 @@ pub(super) fn among_plan(findings: Vec<Finding>, properties: &[Property]) -> Res
 }
 
 fn describe_omission(finding: &Finding) -> String {
-    let keyspace = finding.keyspace.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+    let keyspace = finding.keyspace.as_ref().map_or_default(|it| format!(" ({it})"));
     let name = one_line(&format!("{}{keyspace}", finding.checker), 200);
     format!("{name}, which -p leaves out, and which is {} in this run", finding.verdict())
 }

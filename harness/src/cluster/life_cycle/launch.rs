@@ -239,7 +239,7 @@ impl<'c> Launcher<'c> {
 impl Node {
     async fn run_post_start(&mut self) -> Result<()> {
         let node = Arc::clone(&self.probe.node);
-        for command in self.launch.container.clone().map(|it| it.post_start).unwrap_or_default() {
+        for command in self.launch.container.clone().map_or_default(|it| it.post_start) {
             while process_directory(&node.home).is_err() && self.is_running() {
                 sleep(PAUSE_MIN).await;
             }

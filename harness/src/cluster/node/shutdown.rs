@@ -51,9 +51,10 @@ fn classify(exit: ExitEvidence, has_cause: bool, stopping: Stopping) -> Outcome 
     match (signal_of(exit), exit.code) {
         _ if has_fatal_signal(exit) => Outcome::Crash,
         // Only these two ask a process to end even if it has no handler.
-        (Some(SIGTERM | SIGINT), _) | (None, Some(0)) => Outcome::Clean,
         // A shell also reports the signal that it has trapped and passed on.
-        (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => Outcome::Clean,
+        (Some(SIGTERM | SIGINT), _)
+        | (None, Some(0))
+        | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => Outcome::Clean,
         (Some(_), _) if is_alone => Outcome::Unclean,
         // The signal was the harness's: a wrapper has died of the stop signal, or the node was too slow.
         (Some(_), _) => Outcome::Clean,

@@ -132,7 +132,7 @@ impl Threshold {
             Limit::Throughput(least) => throughput(self.rate(recording), least),
             Limit::Recovery(limit) => recovery(&step.disturbances, limit),
         };
-        let place = step.name() + &self.period.map(|it| format!(", {it}")).unwrap_or_default();
+        let place = step.name() + &self.period.map_or_default(|it| format!(", {it}"));
         match is_met {
             Ok(false) if self.may_be_missed_by_generator(recording, &step) => Reason::LateGenerator
                 .unknown(format!(

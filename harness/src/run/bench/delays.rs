@@ -96,7 +96,9 @@ mod tests {
         let at = |ms| start + Duration::from_millis(ms);
         let mut delays = Delays::new(start, at(20)..at(1000), Duration::from_secs(1));
         assert!(delays.note_action(at(5), at(50)) && !delays.note_action(at(46), at(50)));
-        [50, 60, 74, 184].into_iter().for_each(|ms| delays.note_tick(at(ms)));
+        for ms in [50, 60, 74, 184] {
+            delays.note_tick(at(ms));
+        }
         delays.note_action(at(80), at(184));
         assert_eq!(delays.total.as_millis(), 30 + 104);
         assert_eq!(

@@ -179,7 +179,7 @@ impl Service {
         let series = self.by_kind.get(kind);
         // Reads may be too rare to tell, and a node that takes updates takes reads unless it refuses one.
         let turns = if *kind == OperationKind::Read { Some(&self.all) } else { series };
-        turns.map(|it| it.peers(series)).unwrap_or_default()
+        turns.map_or_default(|it| it.peers(series))
     }
 }
 
@@ -236,7 +236,7 @@ impl Series {
     }
 
     pub(crate) fn through(&self, node: &str) -> Resumption {
-        self.nodes.get(node).map(|it| it.resumption).unwrap_or_default()
+        self.nodes.get(node).map_or_default(|it| it.resumption)
     }
 }
 

@@ -14,7 +14,7 @@ use crate::run::history::recorder::Recorder;
 /// Records the assertions of `nodes` and `clients`, and returns their coverage marks.
 pub(crate) fn record(
     recorder: &Recorder,
-    nodes: BTreeMap<String, Assertions>,
+    nodes: &BTreeMap<String, Assertions>,
     clients: &Clients,
 ) -> Result<Marks> {
     let of_clients = clients.workloads.iter().map(|it| it.assertions());
@@ -25,7 +25,7 @@ pub(crate) fn record(
         recorder.note(&note(source, assertions))?;
         all.merge(assertions.clone());
     }
-    gaps(&nodes, &of_clients, &all).into_iter().try_for_each(|it| recorder.gap(it))?;
+    gaps(nodes, &of_clients, &all).into_iter().try_for_each(|it| recorder.gap(it))?;
     let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
     });

@@ -90,7 +90,7 @@ impl Conditions {
             failure: violated.map(|it| format!("a run violated {}", it.checker)),
             undecided,
             waived,
-            ..suite.map(Conditions::of_suite).unwrap_or_default()
+            ..suite.map_or_default(Conditions::of_suite)
         }
     }
 

@@ -97,7 +97,7 @@ pub(super) fn of_steps(steps: &[Step], delays: Delays) -> BTreeMap<Figure, f64> 
     };
     let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
     // Without a step that was too much, the highest rate is only what was asked for.
-    let highest = Some(highest).filter(|_| !steps.iter().all(Step::is_sustained));
+    let highest = (!steps.iter().all(Step::is_sustained)).then_some(highest);
     let mut figures = vec![("highest sustained".to_owned(), Quantity::Throughput, highest)];
     for step in steps {
         figures.push((step.name(), Quantity::Throughput, Some(throughput(step))));

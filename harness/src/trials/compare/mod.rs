@@ -130,7 +130,7 @@ impl Comparison {
             let broken = [before.broke(&promise), after.broke(&promise)];
             let broke = |run: &&Run| run.broken.contains(&promise);
             let example = after.runs.iter().chain(&before.runs).find(broke);
-            let example = example.map(|run| run.directory.clone()).unwrap_or_default();
+            let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
             let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
             let change = match change_of_promise(broken, runs, level) {

@@ -151,7 +151,7 @@ impl Shrink {
                 NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
             );
         };
-        let unlisted = known.map(|it| it.unlisted(&findings)).unwrap_or_default();
+        let unlisted = known.map_or_default(|it| it.unlisted(&findings));
         let anomalies = alike(&findings, &unlisted, &kind);
         tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let has_scenario =

@@ -48,7 +48,9 @@ fn every_report_shows_its_waivers() {
     ];
     let mut texts: Vec<_> = snapshot.into_iter().chain(others).map(check).collect();
     texts.extend(["out/junit.xml", "out/report.md"].map(|it| here.read(it)));
-    texts.iter().for_each(|text| assert_has(text, "loading"));
+    for text in &texts {
+        assert_has(text, "loading");
+    }
     assert_has(&here.read("h.snap"), "activity: valid, with a waiver for no-reads");
 }
 

@@ -143,7 +143,7 @@ impl Scenario {
 
 impl Outcome {
     pub(super) fn verdict(&self) -> Verdict {
-        Verdict::worst(self.findings.iter().map(|it| it.verdict()))
+        Verdict::worst(self.findings.iter().map(Finding::verdict))
     }
 
     /// Returns the findings that are not valid, one on each line.
