@@ -154,7 +154,7 @@ impl Examination<'_> {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
         if is_violated(&selected) {
-            for warning in checker::mixed_types(&reading.history) {
+            if let Some(warning) = checker::mixed_types(&reading.history) {
                 self.warn(warning);
             }
         }
