@@ -139,9 +139,11 @@ impl Recheck<'_> {
     /// Returns `first` and the later operations with its result. A stale replica returns thousands of those.
     fn repetitions<'s>(&'s self, first: &'s Operation) -> impl Iterator<Item = &'s Operation> {
         self.history.operations().iter().filter(move |it| {
-            it.invoked >= first.invoked
-                && (&it.key, &it.f, &it.outcome, &it.error)
-                    == (&first.key, &first.f, &first.outcome, &first.error)
+            // A counterexample shows a final read as a `read`, which is not its function in the history.
+            it.invoked == first.invoked
+                || it.invoked > first.invoked
+                    && (&it.key, &it.f, &it.outcome, &it.error)
+                        == (&first.key, &first.f, &first.outcome, &first.error)
         })
     }
 
@@ -166,7 +168,7 @@ impl Recheck<'_> {
 fn discard_result(completion: &mut Event) -> bool {
     let before = completion.kind;
     match completion.f.name() {
-        "read" if before == Kind::Ok => {
+        "read" | "read-replica" if before == Kind::Ok => {
             completion.kind = Kind::Fail;
             completion.value = Value::Nil;
         }

@@ -22,6 +22,7 @@ suite: probe
 cluster: { target: { compose: { file: compose.yaml, jobs: [client] } } }
 workloads: [{ workload: { test-template: { directory: tests } }, clients: 1, rate: 5 }]
 phases: { warm-up: 1s, faults: 0s, recovery: 0s, quiesce: 30s }
+waive: [{ gap: idle-replica, reason: the workers are only looked up }]
 ";
 
 struct Probe(Workspace);

@@ -6,10 +6,13 @@ use serde_json::json;
 use super::{Workspace, assert_has, prepare, require, shell, suite, yaml};
 use crate::workspace::expect;
 
-/// Keeps registers in its own process, so it passes only if that serves all connections.
+/// Keeps registers in its own process, so it passes only if that serves all connections. The process of the final
+/// reads starts from its log.
 const CLIENT: &str = "
-import adapter
-values = {}
+import adapter, json
+log = open('values.log', 'a+', buffering=1)
+log.seek(0)
+values = dict(map(json.loads, log))
 class Memory(adapter.Client):
     writes = 0
     def is_connected(self): return False
@@ -17,6 +20,7 @@ class Memory(adapter.Client):
         self.writes += 1
         if self.writes > 2: raise adapter.Definite(f'write {self.writes} is refused')
         values[request['key']] = request['value']
+        log.write(json.dumps([request['key'], request['value']]) + chr(10))
     def read(self, request): return {'value': values.get(request['key'])}
 adapter.serve(lambda host, port, timeout: Memory())
 ";
