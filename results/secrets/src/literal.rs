@@ -10,7 +10,7 @@ use crate::detect::{is_secret_name, is_trivial, looks_random, secret_parts};
 
 /// A longer text is searched line by line, and a longer line not at all.
 const TEXT_BYTES_MAX: usize = 16 << 10;
-/// Keys whose values are prose, or name a key of the database.
+/// Keys and options whose values are prose, or name a key of the database.
 const PLAIN_KEYS: [&str; 4] = ["about", "reason", "message", "key"];
 const FILE_EXTENSIONS: [&str; 9] =
     ["pem", "key", "crt", "json", "txt", "p12", "jks", "env", "conf"];
@@ -65,7 +65,7 @@ impl Literal {
 /// The label of a value is its key, or in a list the option before it.
 fn visit(label: &str, value: &Value, found: &mut Vec<Literal>) {
     match value {
-        _ if PLAIN_KEYS.contains(&label) => {}
+        _ if PLAIN_KEYS.contains(&label.trim_start_matches('-')) => {}
         Value::String(text) if text.len() <= TEXT_BYTES_MAX => search(label, text, found),
         Value::String(text) => {
             let lines = text.lines().filter(|it| it.len() <= TEXT_BYTES_MAX / 16);
@@ -223,5 +223,12 @@ mod tests {
             values("run|--set|password=${secret.A}|--set|hot_key=abc|--set|fsync=made-up-1"),
             None
         );
+    }
+
+    #[test]
+    fn a_key_of_the_database_is_no_secret() {
+        let count =
+            |option: &str| in_arguments(&[option.to_owned(), "cart:made-up".to_owned()]).len();
+        assert_eq!((count("--key"), count("--api-key")), (0, 1));
     }
 }

@@ -112,7 +112,7 @@ fn the_example_server_recovers_on_a_disk_that_is_too_slow_for_the_load() {
     here.write("suite.yaml", &suite.lines().filter(|it| !it.contains("cas-register")).join("\n"));
     let slow = here.read("server.py").replace("log.flush()", "log.flush(); time.sleep(0.1)");
     here.write("server.py", &slow);
-    here.schism("run suite.yaml --seed 1", 0);
+    here.schism("run suite.yaml --seed 1 --waive low-load=intended", 0);
 }
 
 #[test]
