@@ -8,6 +8,9 @@ use super::{Scratch, browser, echo};
 use crate::require;
 use crate::workspace::assert_has;
 
+/// Other tests run on the same machine, and may delay the generator.
+const SHARED: &str = "--waive late-generator=shared";
+
 fn result(scratch: &Scratch, directory: &str) -> Gate {
     serde_json::from_str(&scratch.read(&format!("{directory}/gate.json"))).unwrap()
 }
@@ -21,7 +24,7 @@ fn a_stored_baseline_decides_unless_it_is_from_another_machine_or_load() {
         let server =
             echo::serve(move |_| Some("+OK\r\n").inspect(|_| std::thread::sleep(delay))).unwrap();
         let load = "--rates 40 --records 1 --warm-up 0s --duration 600ms --timeout 1m --rounds 3";
-        scratch.schism(&format!("bench --address {server} {load} {options}"), code)
+        scratch.schism(&format!("bench --address {server} {load} {SHARED} {options}"), code)
     };
     assert_has(&bench(40, "--results base", 0), "Measured. 3 rounds");
     assert_has(
@@ -58,7 +61,7 @@ fn the_rounds_of_an_interrupted_gate_are_no_baseline() {
     let scratch = Scratch::new();
     let server = echo::serve(|_| Some("+OK\r\n")).unwrap();
     let line = format!(
-        "bench --address {server} --rates 20 --records 1 --connections 1 --warm-up 0s --duration 50ms"
+        "bench --address {server} --rates 20 --records 1 --connections 1 --warm-up 0s --duration 50ms {SHARED}"
     );
     scratch.schism(&format!("{line} --rounds 3 --results base"), 0);
     scratch.interrupt(
