@@ -22,6 +22,8 @@ use crate::run::history::recorder::Recorder;
 const DEMAND_MIN: usize = 20;
 /// Lost time lowers the demand, but like a deadline by a factor of four at most.
 const USABLE_MIN: f64 = 0.25;
+/// A shorter period may lie within one burst of other work, and so lose more than the average.
+const BURST: Duration = Duration::from_secs(10);
 
 /// What the timeline knows of the clients' time, in the nanoseconds of the history.
 pub(super) struct WorkingTime {
@@ -98,14 +100,19 @@ impl WorkingTime {
             let cause = format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply"));
             return Some(Reason::LowLoad.because(detail(&cause)).into());
         }
-        let usable = 1.0 - self.machine.lost.div_duration_f64(self.machine.length);
-        Some(if served as f64 * 2.0 >= demand as f64 * usable.max(USABLE_MIN) {
+        Some(if served as f64 * 2.0 >= demand as f64 * self.usable_share(length) {
             Gap::scope(format!("the full load: {}", detail("the machine was busy")))
         } else if self.was_crowded_out {
             Reason::Starved.because(detail("the machine was busy")).into()
         } else {
             Reason::LowLoad.because(detail("the clients were waiting for replies")).into()
         })
+    }
+
+    /// Returns the share of a measured `length` of time that the machine has left to the run.
+    fn usable_share(&self, length: Duration) -> f64 {
+        let share = (1.0 - self.machine.lost.div_duration_f64(self.machine.length)).max(USABLE_MIN);
+        if self.was_crowded_out { share * length.div_duration_f64(BURST).min(1.0) } else { share }
     }
 
     fn periods_without_faults(&self, history: &History) -> Vec<Range<u64>> {
@@ -205,6 +212,17 @@ mod tests {
         assert_eq!(sound(json!(100), false, (25, 1)), None, "a generator with little to send");
         assert_eq!(sound(json!({ "3s": 2000, "4s": 30 }), false, (25, 25)), None, "a burst");
         assert_eq!(sound(json!(null), false, (900, 900)), None, "no rate");
+    }
+
+    #[test]
+    fn a_short_period_demands_less_only_of_a_run_that_was_crowded_out() {
+        let share = |was_crowded_out, seconds| {
+            let machine = Period::new(Duration::from_secs(20), Duration::from_secs(10));
+            let time =
+                WorkingTime { period: 0..0, recovery: Duration::ZERO, machine, was_crowded_out };
+            (time.usable_share(Duration::from_secs(seconds)) * 100.0).round() as u32
+        };
+        assert_eq!([share(true, 2), share(true, 15), share(false, 2)], [10, 50, 50]);
     }
 
     #[test]
