@@ -322,7 +322,9 @@ fn assert_conclusive_run(
     require::target(&[program]);
     for _ in 0..3 {
         let workspace = Workspace::empty();
-        let (code, report) = workspace.try_schism(&format!("run {suite} --seed 1"));
+        // Other tests take their share of the machine.
+        let (code, report) =
+            workspace.try_schism(&format!("run {suite} --seed 1 --waive low-load=shared"));
         let nodes = fs::read_dir(workspace.path(&format!("runs/{suite}/latest/nodes")));
         let nodes = nodes.into_iter().flatten().flatten();
         let mut logs = nodes.flat_map(|node| fs::read(node.path().join("node.log")));

@@ -153,10 +153,10 @@ impl Examination<'_> {
         if self.run.is_none() && is_violated(&selected) {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
-        if is_violated(&selected) {
-            if let Some(warning) = checker::mixed_types(&reading.history) {
-                self.warn(warning);
-            }
+        if is_violated(&selected)
+            && let Some(warning) = checker::mixed_types(&reading.history)
+        {
+            self.warn(warning);
         }
         self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
         self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
