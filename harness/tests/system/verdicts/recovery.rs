@@ -86,7 +86,7 @@ fn a_follower_may_refuse_but_must_answer() {
         suite["workloads"][0]["placement"] = json!("per-node");
         suite["workloads"][0]["timeout"] = json!("1s");
         suite["faults"][0]["kill"]["nodes"] = json!(["n2"]);
-        suite["timeouts"] = json!({"recovery": "3s"});
+        suite["timeouts"] = json!({"recovery": "3s", "final-reads": "5s"});
         suite
     };
     run(&suite("answers"), 0);
