@@ -46,9 +46,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let begun = Instant::now();
     let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();
-    let mut search = arguments.search.start(reporter)?;
-    let overload = "low-load=the suites of some bugs overload the store on purpose";
-    search.executor = search.executor.with_waivers(&[overload.parse().expect("a waiver")]);
+    let search = arguments.search.start(reporter)?;
     let (rows, result) = run_trials(&search, &bugs, print_error);
     let scope = search.executor.scope();
     for row in &rows {

@@ -74,7 +74,7 @@ schemas! { |generator|
                 "type": "array",
                 "items": generator.subschema_for::<NodeName>(),
             },
-            "reason": { "description": "Why the gap is acceptable.", "type": "string", "minLength": 1 },
+            "reason": { "description": "Why the gap is acceptable.", "type": "string" },
         },
     }
     TargetName = { "enum": ClusterSpec::target_names() }
