@@ -17,7 +17,7 @@ pub(crate) enum Requirement {
     Writes(Conflicts),
     /// No value that was removed.
     Removals(Conflicts),
-    /// The same values and versions on all replicas.
+    /// All replicas must hold the same values and versions.
     EqualCopies,
     /// Every known element of a set. If `is_inserted`, a write adds one.
     Elements { is_inserted: bool },

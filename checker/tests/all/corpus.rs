@@ -126,9 +126,9 @@ fn an_export_of_one_key_is_judged_as_its_history_was() {
         // The first operation of the export writes the initial value of the register.
         let (folder, name) = (recorded.folder.clone(), recorded.name.clone());
         let again = Recorded { folder, name, verdict: recorded.verdict.clone(), history };
-        let told = judge(&again).verdict().to_string();
+        let actual = judge(&again).verdict().to_string();
         let text = String::from_utf8_lossy(&text);
-        assert_eq!(told, recorded.verdict, "{}/{}:\n{text}", recorded.folder, recorded.name);
+        assert_eq!(actual, recorded.verdict, "{}/{}:\n{text}", recorded.folder, recorded.name);
         exported += 1;
     }
     assert!(exported > 100, "only {exported} histories of one key");

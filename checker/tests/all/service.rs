@@ -263,18 +263,18 @@ fn a_compare_and_set_that_found_something_else_was_answered() {
 fn nothing_is_owed_while_a_fault_holds_or_where_none_was() {
     let mut script = Script::default();
     script.read(9000, 100, "n1", Kind::Fail);
-    let told = script.lives();
+    let finding = script.lives();
     assert_eq!(
-        told.summary_with_reasons(),
+        finding.summary_with_reasons(),
         "nothing was checked: no fault was healed [reason: not-exercised]"
     );
     script.turn(1000, "kill", "begin");
-    let told = script.lives();
+    let finding = script.lives();
     assert_eq!(
-        told.summary_with_reasons(),
+        finding.summary_with_reasons(),
         "nothing was checked: fault 2 (kill) never ended [reason: fault-incomplete]"
     );
-    assert_eq!(told.verdict(), Verdict::Unknown);
+    assert_eq!(finding.verdict(), Verdict::Unknown);
 }
 
 #[test]

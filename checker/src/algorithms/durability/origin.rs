@@ -142,15 +142,15 @@ impl<'k, 'h> Origins<'k, 'h> {
             (None, None) if read.is_coordinated() => AnomalyKind::ReadOfValueNeverWritten,
             (None, None) => AnomalyKind::ValueNeverWritten,
         };
-        let told = read.operation();
-        let cast = LabelledOperations::new(std::iter::once(&told).chain(&culprit));
-        let reader = cast.label(&told);
+        let seen = read.operation();
+        let cast = LabelledOperations::new(std::iter::once(&seen).chain(&culprit));
+        let reader = cast.label(&seen);
         let shown = self.key.ledger().value(value);
         let then = match &culprit {
             Some(writer) if future.is_some() => format!(
                 "Then {reader} had returned {shown} by {}, before {}, the first to write {shown}, \
                  began at {}: a contradiction.",
-                end(&told),
+                end(&seen),
                 cast.label(writer),
                 began(writer)
             ),
@@ -161,12 +161,12 @@ impl<'k, 'h> Origins<'k, 'h> {
             ),
             None => format!(
                 "Then {reader} shows {}, however no operation ever wrote {shown}: a contradiction.",
-                told.reply().map_or_default(shorten)
+                seen.reply().map_or_default(shorten)
             ),
         };
         Anomaly::new(
             kind,
-            told.key.clone(),
+            seen.key.clone(),
             cast.witness(),
             format!("{} {then}", cast.introduction()),
         )

@@ -69,11 +69,11 @@ fn program(run: &Operation) -> &str {
 
 fn anomaly(run: &Operation) -> Anomaly {
     let name = program(run);
-    let said = run.error.as_deref().unwrap_or("no output");
+    let error = run.error.as_deref().unwrap_or("no output");
     Anomaly::new(
         AnomalyKind::FailedTestCommand,
         Some(name.to_owned()),
         vec![run.clone()],
-        format!("The program {name} ended with {said}"),
+        format!("The program {name} ended with {error}"),
     )
 }

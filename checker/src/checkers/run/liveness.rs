@@ -96,13 +96,13 @@ impl Liveness {
     }
 
     fn explain(&self, first: &Act<'_>, by_whom: &str) -> Anomaly {
-        let told = first.operation();
-        let cast = LabelledOperations::new([&told]);
-        let label = cast.label(&told);
-        let why = told.error.as_deref().map_or_default(|error| format!(" ({error})"));
+        let request = first.operation();
+        let cast = LabelledOperations::new([&request]);
+        let label = cast.label(&request);
+        let why = request.error.as_deref().map_or_default(|error| format!(" ({error})"));
         Anomaly::new(
             AnomalyKind::NoProgressAfterHealing,
-            told.key.clone(),
+            request.key.clone(),
             cast.witness(),
             format!(
                 "{} Then {label} began more than {} after the last fault had been healed, and got \
