@@ -53,7 +53,8 @@ def check(node, faults):
         for choice in itertools.product(*possible):
             low, high = (sum(it[name][end] for it, name in zip(possible, choice)) for end in [0, 1])
             if before + low - TOLERANCE_SECONDS <= shown <= after + high + TOLERANCE_SECONDS:
-                seen.update(enumerate(choice))
+                # Two equal jumps explain one reading in both orders, so the wait for a jump must be over.
+                seen.update(it for it in enumerate(choice) if it[1] != "waiting")
                 is_explained = True
         assert is_explained, f"the clock is off by {shown - before} s under {faults}: {possible}"
         unseen = {(index, name) for index, it in enumerate(possible) for name in it} - seen
