@@ -4,20 +4,23 @@ from __future__ import annotations
 
 import os
 import socket
+import subprocess
 import threading
 import time
+from base64 import b64decode
 from itertools import count, pairwise
 
-from namespace import Namespace, example, wait_until
+from namespace import EXAMPLES, Namespace, example, wait_until
 
 OUTAGE_SECONDS_MAX = 2
 
 
-def ask(address: str, command: str, timeout: float) -> str:
+def ask(address: str, password: str, command: str, timeout: float) -> str:
     """Returns the reply to `command` on a new connection, or the error."""
     try:
         with socket.create_connection((address, 6379), timeout) as connection, connection.makefile() as replies:
-            connection.sendall(f"{command}\r\n".encode())
+            connection.sendall(f"AUTH {password}\r\n{command}\r\n".encode())
+            replies.readline()
             line = replies.readline()
             return (replies.readline() if line.startswith("$") and not line.startswith("$-") else line).strip()
     except OSError as error:
@@ -31,10 +34,13 @@ class Store:
         self.space = space
         for number in range(3):
             space.add_volume(f"data-store-{number}")
+        subprocess.run([EXAMPLES / "store-secret.sh", "--namespace", space.name], check=True, capture_output=True)
+        self.password = b64decode(space.get("secret", "store")["data"]["default.password"]).decode()
         space.apply(example("store.yaml"))
         self.await_rollout()
         self.address = space.get("service", "store")["spec"]["clusterIP"]
-        wait_until("the Service", lambda: ask(self.address, "SET first 1", 1) == "+OK")
+        wait_until("the Service", lambda: ask(self.address, self.password, "SET first 1", 1) == "+OK")
+        assert ask(self.address, "wrong", "GET first", 30).startswith("-NOAUTH")
         self.acknowledged: dict[int, float] = {}
         self.is_done = threading.Event()
         self.writer = threading.Thread(target=self.write, daemon=True)
@@ -42,7 +48,7 @@ class Store:
 
     def write(self) -> None:
         for number in count():
-            if ask(self.address, f"SET key-{number} {number}", 0.5) == "+OK":
+            if ask(self.address, self.password, f"SET key-{number} {number}", 0.5) == "+OK":
                 self.acknowledged[number] = time.monotonic()
             if self.is_done.wait(0.05):
                 return
@@ -51,7 +57,8 @@ class Store:
         self.space.kubectl("rollout", "status", "statefulset/store", "--timeout=10m")
 
     def admin(self, command: str, *arguments: str) -> str:
-        return self.space.kubectl("exec", "store-0", "--", "schism", "store", command, "localhost:6379", *arguments)
+        words = ["schism", "store", command, "localhost:6379", "--user", "admin", *arguments]
+        return self.space.kubectl("exec", "store-0", "--", *words)
 
     def scale(self, replicas: int) -> None:
         self.space.kubectl("scale", "statefulset/store", f"--replicas={replicas}")
@@ -62,7 +69,7 @@ class Store:
         self.is_done.set()
         self.writer.join()
         outage = max(later - earlier for earlier, later in pairwise([*self.acknowledged.values(), time.monotonic()]))
-        lost = [it for it in self.acknowledged if ask(self.address, f"GET key-{it}", 5) != str(it)]
+        lost = [it for it in self.acknowledged if ask(self.address, self.password, f"GET key-{it}", 5) != str(it)]
         print(f"  {len(self.acknowledged)} writes, {len(lost)} lost; the longest pause took {outage:.2f} s")
         assert not lost and outage <= OUTAGE_SECONDS_MAX
 

@@ -10,7 +10,7 @@
 //!   - { node: n1, client: 10.0.0.1:7000, peer: 10.0.0.1:7001 }   # optional: datacentre, rack, weight
 //! keyspaces:
 //!   accounts: { policy: register, n: 3, r: 2, w: 2 }
-//! default: { policy: lww, n: 1, r: 1, w: 1 }
+//! default: { policy: consensus, n: 3, r: 2, w: 2 }
 //! metrics: 10.0.0.1:9100  # optional: Prometheus can scrape GET /metrics there
 //! limits:                 # optional, as is each of them
 //!   deadline-ms: 1000
@@ -24,7 +24,7 @@
 //! accept-loss: true       # optional, with `replaces`: even if it may hold the only copies of writes
 //! ```
 //!
-//! See docs/store/security.md for `auth` and `tls`, and docs/store/deployment.md for host names and `listen`.
+//! See docs/store/security.md for `auth`, `tls` and `insecure`, and docs/store/deployment.md for host names and `listen`.
 
 mod causality;
 mod keyspace;
@@ -67,9 +67,9 @@ pub struct Config {
     /// Keyspaces by name; the name is the part of a key before its first `:`.
     #[serde(default)]
     pub keyspaces: BTreeMap<String, Keyspace>,
-    /// The keyspace of all other keys.
-    #[serde(default)]
-    pub default: Keyspace,
+    /// The keyspace of all other keys. Without it, a cluster refuses to write such keys to a single replica.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default: Option<Keyspace>,
     /// The address at which Prometheus can scrape metrics; without it, only `INFO` reports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<SocketAddr>,
@@ -89,6 +89,9 @@ pub struct Config {
     /// The addresses to bind; by default those of this node's entry in `members`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub listen: Listen,
+    /// Whether a port may listen beyond loopback without authentication.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub insecure: bool,
     /// Users and their rights. Without it, every client may send every command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "security::auth")]
@@ -101,6 +104,13 @@ pub struct Config {
     /// file can say this, because it would outlive the first start.
     #[serde(skip)]
     pub is_new_cluster: bool,
+}
+
+impl Config {
+    /// Returns the settings of the keys outside the named keyspaces.
+    pub fn default_keyspace(&self) -> Keyspace {
+        self.default.clone().unwrap_or_default()
+    }
 }
 
 /// The longest key or value, so that a record fits into a message between nodes.

@@ -114,13 +114,13 @@ impl Node {
         let invalid = |why| ConfigError(vec![why]);
         let transport = Transport::load(&config).map_err(invalid)?;
         let access = Arc::new(server::Access::load(&config).map_err(invalid)?);
+        let addresses = ports::Addresses::resolve(&config).await?;
         let me = settings::own_entry(&config);
         let unusable = |source| StartError::Data { path: config.data.clone(), source };
         let found = open::identity(&config, machine.disk.clone()).await.map_err(unusable)?;
         // Asks before it listens: otherwise, nodes that start together would wait for each other.
         let mut settings = settings::Settings::resolve(&config, &transport, found).await?;
-        let ports::Ports { clients, nodes, metrics: collectors } =
-            ports::Ports::bind(&config).await?;
+        let ports::Ports { clients, nodes, metrics: collectors } = addresses.bind(&config).await?;
         let mut random = ChaCha8Rng::try_from_rng(&mut SysRng)
             .map_err(|error| StartError::Random(error.to_string()))?;
         // A node that cannot use its directory must not become a member.
@@ -131,7 +131,7 @@ impl Node {
         }
         let active = settings.config(&config);
         let opened = open::coordinator(
-            &active,
+            &config,
             settings,
             transport,
             &engine,

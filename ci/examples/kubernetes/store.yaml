@@ -1,4 +1,5 @@
 # The bundled store as a StatefulSet. docs/guides/kubernetes.md says how to grow and shrink it.
+# store-secret.sh creates its Secret.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: store }
@@ -10,6 +11,8 @@ data:
     listen: { client: 0.0.0.0:6379, peer: 0.0.0.0:6380 }
     metrics: 0.0.0.0:9100
     default: { policy: consensus, n: 3, r: 2, w: 2 }
+    tls:
+      peers: { certificate: /secret/node.pem, key: /secret/node.key, ca: /secret/ca.pem }
     members:
       - { node: store-0, client: store-0.peers:6379, peer: store-0.peers:6380 }
       - { node: store-1, client: store-1.peers:6379, peer: store-1.peers:6380 }
@@ -52,8 +55,16 @@ spec:
         - name: store
           image: localhost/schism # replace it with your image
           imagePullPolicy: IfNotPresent
-          command: [schism, node, --config, /etc/schism/node.yaml, --name, $(POD), --join-as, $(POD).peers]
-          env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
+          command:
+            - sh
+            - -ec
+            - |
+              cat /etc/schism/node.yaml /secret/auth.yaml >/tmp/node.yaml
+              exec schism node --config /tmp/node.yaml --name "$POD" --join-as "$POD.peers"
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            # For `kubectl exec … -- schism store … --user admin`.
+            - { name: SCHISM_PASSWORD, valueFrom: { secretKeyRef: { name: store, key: admin.password } } }
           # The Service needs a moment to stop sending clients.
           lifecycle: { preStop: { sleep: { seconds: 3 } } }
           startupProbe: { httpGet: { path: /health, port: 9100 }, periodSeconds: 1, failureThreshold: 600 }
@@ -62,7 +73,10 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/schism }
-      volumes: [{ name: config, configMap: { name: store } }]
+            - { name: secret, mountPath: /secret }
+      volumes:
+        - { name: config, configMap: { name: store } }
+        - { name: secret, secret: { secretName: store, defaultMode: 0440 } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }

@@ -1,7 +1,7 @@
 //! `schism node`: runs one node of the store, for a cluster of the harness or alone for `redis-cli`.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ use super::node_config::NodeIdentity;
 use super::{Failure, allocator};
 use crate::cluster::marks;
 use crate::cluster::tasks::{block_on, spawn};
+use crate::targets::bundled::INSECURE_VARIABLE;
 use crate::targets::bundled::clock::SkewedClock;
 use crate::targets::bundled::inspection::{EVENTS_VARIABLE, TRACES_VARIABLE};
 
@@ -28,7 +29,7 @@ pub(crate) struct NodeArguments {
     config: Option<PathBuf>,
     #[command(flatten)]
     identity: NodeIdentity,
-    /// Address for clients of a single node
+    /// Address for clients of a single node. It has no password, so an address beyond loopback needs `SCHISM_INSECURE=1`
     #[arg(
         long,
         value_name = "ADDRESS",
@@ -72,13 +73,14 @@ pub(crate) struct NodeArguments {
 pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     allocator::set();
     super::bugs::check_available(arguments.bug.is_some())?;
-    let config = match &arguments.config {
+    let mut config = match &arguments.config {
         Some(path) => store::Config {
             is_new_cluster: arguments.new_cluster,
             ..arguments.identity.read_config(path)?
         },
         None => single(arguments),
     };
+    config.insecure |= std::env::var_os(INSECURE_VARIABLE).is_some_and(|it| it == "1");
     let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
     let format = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
     tracing_subscriber::registry().with(filter).with(format).init();
@@ -158,7 +160,8 @@ fn runtime(threads: u8) -> Result<Runtime, Failure> {
 
 /// Returns the configuration of a cluster with one node, for `redis-cli` and other clients.
 fn single(arguments: &NodeArguments) -> store::Config {
-    let peer = SocketAddr::new(arguments.listen.ip(), 0);
+    // No other node knows this port.
+    let peer = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 0);
     let member = store::Member::new("n1", arguments.listen, peer);
     store::Config {
         cluster: "single".to_owned(),
@@ -167,7 +170,7 @@ fn single(arguments: &NodeArguments) -> store::Config {
         sync: arguments.sync,
         members: vec![member],
         keyspaces: BTreeMap::new(),
-        default: store::Keyspace::default(),
+        default: None,
         metrics: arguments.metrics,
         limits: store::Limits::default(),
         join: false,
@@ -175,6 +178,7 @@ fn single(arguments: &NodeArguments) -> store::Config {
         accept_loss: false,
         is_new_cluster: false,
         listen: store::config::Listen::default(),
+        insecure: false,
         auth: None,
         tls: store::config::Tls::default(),
     }

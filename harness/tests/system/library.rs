@@ -33,7 +33,9 @@ impl Target for Standalone {
     fn launch(&self, _: &Plan, node: &NodeContext) -> Result<Launch> {
         let (data, address) = (node.data.display(), node.address);
         let member = format!("{{ node: n, client: '{address}', peer: '127.0.0.1:0' }}");
-        let config = format!("{{ cluster: c, node: n, data: '{data}', members: [{member}] }}");
+        let config = format!(
+            "{{ cluster: c, node: n, data: '{data}', members: [{member}], insecure: true }}"
+        );
         let path = node.home.join("server.yaml").display().to_string();
         let mut launch = Launch::new([SCHISM, "node", "--config", &path]);
         launch.files.insert("server.yaml".to_owned(), config);

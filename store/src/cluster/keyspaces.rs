@@ -18,13 +18,13 @@ pub struct Keyspaces(BTreeMap<String, Keyspace>);
 impl Keyspaces {
     /// Returns the keyspaces of a configuration.
     pub fn of(config: &Config) -> Keyspaces {
-        Keyspaces(config.keyspaces.clone()).with(DEFAULT_KEYSPACE, Some(config.default.clone()))
+        Keyspaces(config.keyspaces.clone()).with(DEFAULT_KEYSPACE, Some(config.default_keyspace()))
     }
 
     /// Returns `config` with these keyspaces in place of its own.
     pub fn applied_to(&self, config: &Config) -> Config {
         let mut keyspaces = self.0.clone();
-        let default = keyspaces.remove(DEFAULT_KEYSPACE).unwrap_or_default();
+        let default = keyspaces.remove(DEFAULT_KEYSPACE);
         Config { keyspaces, default, ..config.clone() }
     }
 

@@ -51,6 +51,7 @@ pub struct Tree {
 #[derive(Debug)]
 pub struct Placement {
     me: NodeId,
+    has_several_members: bool,
     /// Members that were declared dead.
     dead: BTreeSet<NodeId>,
     sites: Sites,
@@ -116,7 +117,7 @@ impl Placement {
             Some((name.clone(), survey.homes(name, id, config.keyspaces.get(name)?)))
         });
         let keyspaces = keyspaces.collect();
-        let default = survey.homes(DEFAULT_KEYSPACE, 0, &config.default);
+        let default = survey.homes(DEFAULT_KEYSPACE, 0, &config.default_keyspace());
         let Survey { me, trees, near, .. } = survey;
         let (dead, sites) = (topology.dead.clone(), sites.clone());
         let ids = (first_tree..).zip(&trees);
@@ -126,6 +127,7 @@ impl Placement {
         let fences = topology.fences.clone();
         Ok(Placement {
             me,
+            has_several_members: topology.members.len() > 1,
             dead,
             sites,
             near,
@@ -166,6 +168,12 @@ impl Placement {
     /// The keyspace that stores the keys with the prefix `name`.
     pub(crate) fn keyspace_for<'a>(&self, name: &'a str) -> &'a str {
         if self.keyspaces.contains_key(name) { name } else { DEFAULT_KEYSPACE }
+    }
+
+    /// Whether the cluster has several members, and keeps `key` on one of them under `default`.
+    pub(crate) fn has_one_default_replica(&self, key: &[u8]) -> bool {
+        let is_single = |home: &Home| *home.keyspace == *DEFAULT_KEYSPACE && home.settings.n == 1;
+        self.has_several_members && is_single(self.home(key))
     }
 
     /// Whether a member was declared dead. It may still be an owner of keys, until they have moved.

@@ -134,7 +134,8 @@ impl Topology {
     pub fn of(config: &Config) -> Topology {
         let members = config.members.iter().map(|member| (name(member), member.weight));
         let named = config.keyspaces.iter().map(|(name, settings)| (name.as_str(), settings));
-        let keyspaces = named.chain([(DEFAULT_KEYSPACE, &config.default)]);
+        let default = config.default_keyspace();
+        let keyspaces = named.chain([(DEFAULT_KEYSPACE, &default)]);
         Topology {
             members: members.collect(),
             keyspaces: keyspaces.map(|(name, it)| (name.to_owned(), it.into())).collect(),

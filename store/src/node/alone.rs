@@ -115,7 +115,7 @@ impl ClientHandler {
         let is_simple = (is_local(spot.home, answers)
             || (value.is_none() && is_local_read(spot.home) && answers()))
             && placement.fence(key).is_none()
-            && self.coordinator.fits(key, value).is_ok();
+            && self.coordinator.check_pair(key, value).is_ok();
         let place = || layout::place(&spot.home.keyspace, spot.token, key);
         is_simple.then(|| Simple { key, value, spot, place: place() })
     }

@@ -75,8 +75,8 @@ fn keyspaces(config: &Config, complaints: &mut Vec<String>) {
         quorums(name, keyspace, members.as_deref(), complaints);
         causality(name, keyspace, complaints);
     }
-    causality(DEFAULT_KEYSPACE, &config.default, complaints);
-    quorums(DEFAULT_KEYSPACE, &config.default, members.as_deref(), complaints);
+    causality(DEFAULT_KEYSPACE, &config.default_keyspace(), complaints);
+    quorums(DEFAULT_KEYSPACE, &config.default_keyspace(), members.as_deref(), complaints);
 }
 
 fn members(config: &Config, complaints: &mut Vec<String>) {
@@ -257,7 +257,8 @@ mod tests {
             keyspace.causality = crate::config::Causality::ServerVector;
         });
         assert!(said.contains("keyspace `a`: causality is for policy `siblings`"), "{said}");
-        let said = complaint(|config| config.default.max_siblings = Some(3));
+        let said =
+            complaint(|config| config.default.get_or_insert_default().max_siblings = Some(3));
         assert!(said.contains("keyspace `default`: max-siblings is for policy"), "{said}");
     }
 

@@ -92,13 +92,14 @@ pub(super) struct Opened {
 
 /// Reads the records of `engine`, and creates the coordinator of a node that starts with these `settings`.
 pub(super) async fn coordinator(
-    config: &Config,
+    file: &Config,
     mut settings: Settings,
     transport: Transport,
     engine: &Arc<Lsm>,
     clock: Arc<dyn Clock>,
     random: &mut ChaCha8Rng,
 ) -> Result<Opened, ReplicaError> {
+    let (config, is_default_configured) = (&settings.config(file), file.default.is_some());
     let topology = settings.topology(config);
     let placement = Placement::with(config, &topology).expect("the names were validated");
     let placement = CurrentPlacement::from(Arc::new(placement));
@@ -147,6 +148,7 @@ pub(super) async fn coordinator(
         view,
         nonces: Nonces::new(life.boot),
         limits: config.limits,
+        is_default_configured,
         replica: Arc::new(replica),
         hints: Arc::new(hints),
         late: TaskTracker::new(),

@@ -2,7 +2,7 @@
 
 use crate::cluster::identity::Identity;
 use crate::cluster::keyspaces::Keyspaces;
-use crate::cluster::topology::Replication;
+use crate::cluster::topology::{DEFAULT_KEYSPACE, Replication};
 use crate::config::{Causality, Config, Policy, Sync, VALUE_BYTES_MAX};
 
 /// Logs the warnings for a node that has entered `identity`, and whose file says `file`.
@@ -32,7 +32,8 @@ pub(super) fn log(file: &Config, identity: &Identity) {
                 "without `sync: always`, a power loss can undo conditional writes"
             );
         }
-        if replicas == 1 && topology.members.len() > 1 {
+        let refuses_writes = keyspace == DEFAULT_KEYSPACE && file.default.is_none();
+        if replicas == 1 && topology.members.len() > 1 && !refuses_writes {
             tracing::warn!(
                 keyspace,
                 "with n: 1, each key is on one disk only: raise it with `schism store keyspace alter`"

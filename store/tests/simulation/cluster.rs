@@ -75,7 +75,7 @@ fn config(members: &[Member]) -> Config {
         sync: Sync::Always,
         members: members.to_vec(),
         keyspaces: [].into(),
-        default: Keyspace::default(),
+        default: None,
         metrics: None,
         limits: Limits::default(),
         join: false,
@@ -83,6 +83,7 @@ fn config(members: &[Member]) -> Config {
         accept_loss: false,
         is_new_cluster: false,
         listen: store::config::Listen::default(),
+        insecure: false,
         auth: None,
         tls: store::config::Tls::default(),
     }

@@ -144,7 +144,7 @@ fn default_keyspace(files: &[NodeFile]) -> Keyspace {
         let epoch = identity.as_ref().map(|it| it.map.as_ref().map_or(0, |map| map.epoch));
         let stored = identity.and_then(|it| it.keyspaces);
         let keyspaces = keyspaces::choose(&Keyspaces::of(config), stored.as_ref(), &[]).current;
-        (epoch, keyspaces.applied_to(config).default)
+        (epoch, keyspaces.applied_to(config).default_keyspace())
     });
     chosen.max_by_key(|(epoch, _)| *epoch).expect("a cluster has a node").1
 }

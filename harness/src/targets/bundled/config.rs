@@ -19,7 +19,7 @@ pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
         sync: spec.sync,
         members: members(&plan.suite, node),
         keyspaces: spec.keyspaces.clone(),
-        default: default_keyspace(plan),
+        default: Some(default_keyspace(plan)),
         metrics: None,
         limits: limits(spec),
         join: false,
@@ -27,6 +27,7 @@ pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
         accept_loss: false,
         is_new_cluster: false,
         listen: store::config::Listen::default(),
+        insecure: false,
         auth: None,
         tls: store::config::Tls::default(),
     }

@@ -41,7 +41,7 @@ pub(super) async fn create(config: Config, keys: &[String]) -> Result<()> {
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     let mut config = new_cluster(config);
     config.members = vec![Member::new(&config.node, address, ANY_PORT)];
-    for keyspace in config.keyspaces.values_mut().chain([&mut config.default]) {
+    for keyspace in config.keyspaces.values_mut().chain(&mut config.default) {
         *keyspace = store::Keyspace { n: 1, r: 1.into(), w: 1.into(), ..keyspace.clone() };
     }
     config.limits = store::Limits::default();

@@ -33,6 +33,9 @@ use crate::plan::targets::keyspaces::CONFIG_FILE;
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
 
+/// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
+pub(crate) const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
+
 /// The bundled store. Its nodes are `schism node` processes.
 pub(crate) struct Bundled;
 
@@ -51,11 +54,9 @@ impl Target for Bundled {
         launch
             .files
             .insert(CONFIG_FILE.to_owned(), config.context("failed to write its configuration")?);
-        Ok(Launch {
-            environment: marks::environment(&node.home),
-            startup: node.timeouts.startup(),
-            ..launch
-        })
+        let mut environment = marks::environment(&node.home);
+        environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
+        Ok(Launch { environment, startup: node.timeouts.startup(), ..launch })
     }
 
     fn driver(&self) -> Arc<dyn Driver> {

@@ -29,7 +29,7 @@ async fn a_recovery_needs_a_stopped_node_and_the_consent_to_lose_data() {
     let nodes = Nodes::start(&workspace, 1, 2).await;
     let mut config: store::Config = serde_yaml::from_str(&workspace.read("c1-1.yaml")).unwrap();
     config.members.truncate(1);
-    config.keyspaces.values_mut().chain([&mut config.default]).for_each(|it| it.n = 1);
+    config.keyspaces.values_mut().chain(&mut config.default).for_each(|it| it.n = 1);
     workspace.write("alone.yaml", &serde_yaml::to_string(&config).unwrap());
     let is_accepted = || workspace.read("c1-1/identity.yaml").contains("accept-loss");
     workspace.schism("store recover --config alone.yaml --accept-loss", 255);

@@ -19,7 +19,7 @@ const ANSWER: Duration = Duration::from_secs(5);
 /// A change takes a few seconds, and several times as long on a busy machine.
 const DEADLINE: Duration = Duration::from_mins(2);
 
-const CONFIGURATION: &str = "cluster: scaled\nnode: NODE\ndata: DATA\nmembers:\n";
+const CONFIGURATION: &str = "cluster: scaled\nnode: NODE\ndata: DATA\ndefault: { policy: lww, n: 1, r: 1, w: 1 }\nmembers:\n";
 
 /// A cluster that begins with the member `n1`, and can get `n2`.
 struct Site {
@@ -96,6 +96,7 @@ target:
       node: {{node}}
       data: {{data}}
       join: true
+      default: { policy: lww, n: 1, r: 1, w: 1 }
       members:
         - { node: {{node}}, client: "{{ip}}:{{port}}", peer: "{{ip}}:{{port + 1}}" }
         {%- for m in members %}

@@ -62,7 +62,7 @@ async fn record_for(
     load: &Load,
     KeyValues { key, values, expires_ms }: &KeyValues,
 ) -> Result<Option<(Bytes, Encoded)>, Failure> {
-    values.iter().try_for_each(|value| coordinator.fits(key, Some(value)))?;
+    values.iter().try_for_each(|value| coordinator.check_pair(key, Some(value)))?;
     expires_ms.map_or(Ok(()), |_| Coordinator::check_expiry(&coordinator.placement.home(key)))?;
     let lifetime = Lifetime::until(expires_ms.map(|ms| ms.max(1)));
     let held = if load.reads_first {

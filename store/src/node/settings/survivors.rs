@@ -75,7 +75,8 @@ pub(super) fn settings(
 fn choose_keyspaces(file: &Config, old: &ClusterMap) -> StoredKeyspaces {
     let mut chosen = keyspaces::choose(&Keyspaces::of(file), None, old.keyspaces.as_slice());
     let fits = |it: &Keyspace| {
-        let config = Config { keyspaces: BTreeMap::new(), default: it.clone(), ..file.clone() };
+        let config =
+            Config { keyspaces: BTreeMap::new(), default: Some(it.clone()), ..file.clone() };
         check::keyspaces_of(&config, file.members.clone()).is_ok()
     };
     for (name, &Keyspace { n, r, w, .. }) in chosen.file.iter() {

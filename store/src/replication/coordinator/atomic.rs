@@ -153,10 +153,10 @@ impl Coordinator {
         operation: Operation,
     ) -> Result<Atomic, Failure> {
         match &operation {
-            Operation::Set(value, ..) => self.fits(&key, Some(value))?,
-            Operation::Increment(_) => self.fits(&key, Some(&LONGEST_INTEGER))?,
+            Operation::Set(value, ..) => self.check_pair(&key, Some(value))?,
+            Operation::Increment(_) => self.check_pair(&key, Some(&LONGEST_INTEGER))?,
             Operation::Read => {}
-            _ => self.fits(&key, None)?,
+            _ => self.check_pair(&key, None)?,
         }
         let permit =
             self.places.clone().try_acquire_owned().map_err(|_| Failure::Overloaded(PLACES))?;

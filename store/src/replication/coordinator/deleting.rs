@@ -97,7 +97,7 @@ impl Coordinator {
     /// Writes a tombstone whose tag exceeds `counter`.
     async fn delete_register(self: &Arc<Self>, key: Bytes, counter: u64) -> Result<(), Failure> {
         let home = self.writable_home(&key)?;
-        self.fits(&key, None)?;
+        self.check_pair(&key, None)?;
         self.stats.writes.add();
         let goal = Goal::WriteAbove(self.write_of(None, Context::default()), counter);
         let levels = (home.settings.r, home.settings.w);

@@ -80,6 +80,8 @@ pub struct Coordinator {
     pub nonces: Nonces,
     /// Limits on the duration and the size of a request.
     pub limits: Limits,
+    /// Whether the node's file has `default`, so that its number of replicas was chosen.
+    pub is_default_configured: bool,
     /// Tasks that continue after the client has its answer: late replies, repairs, hints.
     pub late: TaskTracker,
     /// Tracks requests in progress, up to their last background task.
@@ -93,6 +95,9 @@ pub struct Coordinator {
 /// lasts for its whole deadline, so this is also the number of requests a node can coordinate in
 /// that time while another is frozen. Each takes some kilobytes.
 pub const PLACES: usize = 32 << 10;
+
+const NO_DEFAULT: &str = "this key is in no named keyspace, so it would have only one replica. Check its prefix, or \
+    run `schism store keyspace alter ADDRESS default -n 3`. To accept one replica, write `default` into the node's file";
 
 /// Generates the nonces of this node's writes.
 pub struct Nonces {
@@ -287,7 +292,14 @@ impl Coordinator {
         timeout
     }
 
-    pub(crate) fn fits(&self, key: &Bytes, value: Option<&Bytes>) -> Result<(), Failure> {
+    /// Refuses a pair that is too big, and a value that would have one replica although no file says so.
+    pub(crate) fn check_pair(&self, key: &Bytes, value: Option<&Bytes>) -> Result<(), Failure> {
+        if !self.is_default_configured
+            && value.is_some()
+            && self.placement.get().has_one_default_replica(key)
+        {
+            return Err(Failure::Refused(NO_DEFAULT.to_owned()));
+        }
         let value_bytes = value.map_or(0, Bytes::len);
         let (bytes, mut limit) = (key.len() + value_bytes, self.limits.pair_bytes);
         if key.len().max(value_bytes) > VALUE_BYTES_MAX {

@@ -66,6 +66,7 @@ fn coordinator(is_silent: bool) -> Arc<Coordinator> {
         clock: Arc::new(WallClock),
         nonces: Nonces::new(1),
         limits: config.limits,
+        is_default_configured: true,
         late: TaskTracker::new(),
         grace: Arc::default(),
         places: Arc::new(Semaphore::new(1)),

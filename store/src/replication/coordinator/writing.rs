@@ -79,7 +79,7 @@ impl Coordinator {
         home: &Home,
         change: Change,
     ) -> Result<(Write, Level, Level), Failure> {
-        self.fits(key, change.value.as_ref())?;
+        self.check_pair(key, change.value.as_ref())?;
         let r = level(change.r, home.settings.r, home)?;
         let w = level(change.w, home.settings.w, home)?;
         if home.settings.policy == Policy::Consensus && !is_met_by_majority(w, home) {

@@ -53,7 +53,9 @@ async fn a_counter_survives_growth_from_one_node_to_three() {
         }
         for node in [2, 3] {
             if converts_first {
-                fleet.reconfigure_one(node, |config| config.default.policy = Policy::Consensus);
+                fleet.reconfigure_one(node, |config| {
+                    config.default.get_or_insert_default().policy = Policy::Consensus
+                });
             }
             fleet.begin(node).await;
             fleet.until_complete(&[1, node]).await;
@@ -87,7 +89,7 @@ keyspaces: {{ s: {{ policy: siblings, n: 3, r: 2, w: 2 }} }}"
             config
                 .keyspaces
                 .values_mut()
-                .chain([&mut config.default])
+                .chain(&mut config.default)
                 .for_each(|it| it.policy = Policy::Consensus);
         };
         fleet.restart(&[], to_consensus).await;
@@ -120,7 +122,9 @@ async fn converted_siblings_of_a_stale_replica_lose_even_if_its_directory_is_the
     fleet.until_settled(&[1, 2, 3]).await;
     fleet.stop(3).await;
     play(&fleet, 2, "k", "DEL k gone -> 2\nSET k new -> OK").await;
-    fleet.restart(&[], |config| config.default.policy = Policy::Consensus).await;
+    fleet
+        .restart(&[], |config| config.default.get_or_insert_default().policy = Policy::Consensus)
+        .await;
     for node in 1..=3 {
         let recovery =
             eventually("the lock", async || recover_directory(fleet.config(node), true).await)
@@ -149,7 +153,8 @@ async fn with_stale_replica(policy: &str, shared: &str, missed: &str) -> Fleet {
 async fn recover_all(fleet: &mut Fleet, policy: Policy, causality: Causality) {
     fleet
         .restart(&[], |config| {
-            (config.default.policy, config.default.causality) = (policy, causality);
+            let default = config.default.get_or_insert_default();
+            (default.policy, default.causality) = (policy, causality);
         })
         .await;
     for node in 1..=3 {
@@ -211,7 +216,11 @@ async fn a_conversion_from_siblings_keeps_concurrent_values_in_files_and_revives
 #[tokio::test]
 async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
     let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
-    fleet.restart(&[], |config| config.default.causality = Causality::ServerVector).await;
+    fleet
+        .restart(&[], |config| {
+            config.default.get_or_insert_default().causality = Causality::ServerVector
+        })
+        .await;
     eventually("the refusal", async || match recover_directory(fleet.config(1), true).await {
         Err(error) if error.to_string().contains("schism store backup") => Ok(()),
         other => Err(other),
@@ -223,10 +232,12 @@ async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
 #[ignore = "slow tier"]
 async fn a_conversion_is_not_undone_before_the_node_has_caught_up() {
     let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
-    fleet.restart(&[], |config| config.default.policy = Policy::Lww).await;
+    fleet.restart(&[], |config| config.default.get_or_insert_default().policy = Policy::Lww).await;
     eventually("the lock", async || recover_directory(fleet.config(1), true).await).await;
     fleet.restart(&[1], |_| {}).await;
-    fleet.restart(&[], |config| config.default.policy = Policy::Siblings).await;
+    fleet
+        .restart(&[], |config| config.default.get_or_insert_default().policy = Policy::Siblings)
+        .await;
     eventually("the refusal", async || match recover_directory(fleet.config(1), true).await {
         Err(error) if error.to_string().contains("has not caught up") => Ok(()),
         other => Err(other),

@@ -87,7 +87,9 @@ members: [{}]
                 data.display(),
                 members.join(", ")
             );
-            configs.insert(node, serde_yaml::from_str(&yaml).unwrap());
+            let mut config: Config = serde_yaml::from_str(&yaml).unwrap();
+            config.default.get_or_insert_default();
+            configs.insert(node, config);
         }
         Fleet { directory, configs, running: BTreeMap::new(), wires }
     }

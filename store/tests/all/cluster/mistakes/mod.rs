@@ -4,6 +4,7 @@
 mod directories;
 mod keyspaces;
 mod members;
+mod missing_default;
 mod other_clusters;
 mod outdated_files;
 mod slow_disks;
