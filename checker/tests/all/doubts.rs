@@ -184,6 +184,8 @@ fn a_field_is_ambiguous_only_if_it_may_explain_a_violation() {
     for (write, result, expected) in [
         (r#""code":500"#, r#""output":1"#, vec!["code"]),
         (r#""status":503"#, r#""output":1"#, vec!["status"]),
+        (r#""error_id":14"#, r#""output":1"#, vec!["error_id"]),
+        (r#""failed_node":"n1""#, r#""output":1"#, vec!["failed_node"]),
         (r#""result":"busy""#, r#""output":1"#, vec!["output"]),
         (r#""note":"timed out""#, r#""output":1"#, vec!["note"]),
         (r#""outcome":"ok","error":"lost""#, r#""output":1"#, vec!["error"]),
@@ -202,6 +204,8 @@ fn a_field_is_ambiguous_only_if_it_may_explain_a_violation() {
 fn an_ok_event_may_have_ambiguous_fields_too() {
     for (write, result, expected) in [
         (r#""error":"timeout""#, r#""value":null"#, vec!["error"]),
+        (r#""status":503"#, r#""value":null"#, vec!["status"]),
+        (r#""status":200"#, r#""value":null"#, vec![]),
         (r#""index":1"#, r#""result":1"#, vec!["result"]),
         (r#""index":1,"error":null"#, r#""value":null,"latency_ms":3"#, vec![]),
     ] {
@@ -213,4 +217,37 @@ fn an_ok_event_may_have_ambiguous_fields_too() {
         ));
         assert_eq!((verdict(&history), ambiguous_fields(&history)), (Invalid, expected), "{write}");
     }
+}
+
+#[test]
+fn a_read_counts_only_after_an_update_of_its_key() {
+    for (operations, expected) in [
+        ("read nil; write 1; write 2", Unknown),
+        ("read nil; write 1; read nil > 1; write 2", Valid),
+        ("read nil > 0; add 1; add 1", Unknown),
+        ("dequeue nil; enqueue 1", Unknown),
+        ("write [1 5]; read [2 nil]", Unknown),
+        ("write [1 5]; read [2 nil]; read [1 nil] > [1 5]", Valid),
+        ("txn [[:append 1 5]]; txn [[:r 2 nil]]", Unknown),
+        ("txn [[:append 1 5] [:r 1 nil]] > [[:append 1 5] [:r 1 [5]]]", Valid),
+    ] {
+        assert_eq!(verdict(&serial(operations)), expected, "{operations}");
+    }
+}
+
+#[test]
+fn a_read_counts_only_if_it_is_answered_and_some_update_may_have_worked() {
+    let with = |events: &[(u32, &str, &str)]| {
+        let lines = events.iter().map(|(process, kind, f)| {
+            let value = if *f == "write" { "1" } else { "nil" };
+            format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n")
+        });
+        verdict(&read(&lines.collect::<String>()))
+    };
+    let write = |process, kind| [(process, "invoke", "write"), (process, kind, "write")];
+    let get = |kind| [(0, "invoke", "read"), (0, kind, "read")];
+    assert_eq!(with(&[get("ok"), write(1, "ok"), get("fail")].concat()), Unknown);
+    assert_eq!(with(&[write(1, "info"), write(2, "info"), get("ok")].concat()), Unknown);
+    let [begin, end] = get("ok");
+    assert_eq!(with(&[&[begin][..], &write(1, "ok"), &[end]].concat()), Valid);
 }

@@ -8,10 +8,10 @@
 
 use std::collections::BTreeMap;
 
+use super::observation::{is_read, may_show_update};
 use crate::event::Function;
 use crate::finding::{Checker, Finding, Needs};
 use crate::gaps::reason::Reason;
-use crate::histories::objects::{Effect, object_effect};
 use crate::histories::prose::{count, grouped};
 use crate::histories::results::has_result;
 use crate::history::History;
@@ -66,6 +66,27 @@ impl Activity {
         Activity { taken: Some(taken), ..self }
     }
 
+    /// Returns why no operation could have shown that an update was lost, if so.
+    fn blindness(&self, history: &History, seen: &Seen) -> Option<&'static str> {
+        // In an etcd report, every reply has a revision.
+        if seen.has_observing_update || history.etcd_report().is_some() {
+            return None;
+        }
+        let ledger = history.ledger();
+        let is_counted = |(entry, number): &(&Entry, u32)| {
+            self.keyspace.covers(ledger.key(entry))
+                && (*ledger.function(entry) != Function::ReadReplica
+                    || self.counts_replica_reads
+                    || is_ordinary(ledger.version(*number)))
+        };
+        let entries = || ledger.entries().iter().zip(0..).filter(is_counted).map(|it| it.0);
+        if seen.reads.asked == 0 && !entries().any(|it| is_read(ledger.function(it))) {
+            return Some("none of them reads");
+        }
+        (seen.updates.asked > 0 && !may_show_update(ledger, entries()))
+            .then_some("no read was answered after an update of its key had begun")
+    }
+
     /// Returns the error that most operations ended with, if any did with one. Replica reads
     /// are left out: they come last, and their errors are often consequences of the clients'.
     fn most_frequent_error<'h>(&self, history: &'h History) -> Option<&'h str> {
@@ -99,10 +120,8 @@ impl Checker for Activity {
             let errors = errors.map_or_default(|error| format!("; most often: {error}"));
             Reason::NothingSucceeded
                 .unknown(format!("nothing was checked: {asked} invoked, {why}{errors}"))
-        } else if seen.is_blind(self.counts_replica_reads) && history.etcd_report().is_none() {
-            // In an etcd report, every reply has a revision.
-            Reason::NoReads
-                .unknown(format!("nothing was checked: {asked} invoked, and none of them reads"))
+        } else if let Some(why) = self.blindness(history, &seen) {
+            Reason::NoReads.unknown(format!("nothing was checked: {asked} invoked, and {why}"))
         } else if seen.has_transactions {
             Ok(format!("{asked} invoked, {} acknowledged", grouped(seen.all.ok)))
         } else {
@@ -135,7 +154,6 @@ impl Sort {
 
 /// The operations of clients, and how they ended.
 #[derive(Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
 struct Seen {
     all: Sort,
     reads: Sort,
@@ -144,9 +162,8 @@ struct Seen {
     nil_reads: usize,
     /// Whether an ordinary final read returned a value.
     has_final_value: bool,
-    /// Whether an acknowledged operation other than a local replica read shows something of the state.
-    has_observation: bool,
-    has_replica_read: bool,
+    /// Whether the outcome of an operation other than a read shows something of the state.
+    has_observing_update: bool,
     /// If there are transactions, `reads` and `updates` count steps, until one of each was acknowledged.
     has_transactions: bool,
 }
@@ -156,12 +173,11 @@ fn is_ordinary(version: Option<&str>) -> bool {
     version.is_some_and(|it| it == Operation::ORDINARY_READ || it.starts_with("INFERRED"))
 }
 
-/// Whether the outcome of operation `number` depends on the state, apart from the steps of transactions.
-fn observes_state(ledger: &Ledger, number: u32, failed_cas: FailedCas) -> bool {
-    let entry = ledger.entry(number);
+/// Whether `entry` is neither a read nor a transaction, and its outcome depends on the state.
+fn observes_state(ledger: &Ledger, entry: &Entry, failed_cas: FailedCas) -> bool {
     match ledger.function(entry) {
         Function::Txn => false,
-        Function::ReadReplica => entry.is_ok() && is_ordinary(ledger.version(number)),
+        function if is_read(function) => false,
         Function::Cas if ledger.was_declined(entry) => failed_cas == FailedCas::ObservedDifference,
         Function::Cas | Function::Acquire | Function::Release | Function::Generate => entry.is_ok(),
         _ => has_result(ledger, entry),
@@ -174,11 +190,10 @@ impl Seen {
         // In the order of the file: key by key, nearly every entry would be a cache miss.
         let entries = ledger.entries().iter().zip(0..);
         for (entry, number) in entries.filter(|(entry, _)| keyspace.covers(ledger.key(entry))) {
-            seen.has_observation =
-                seen.has_observation || observes_state(ledger, number, failed_cas);
+            seen.has_observing_update =
+                seen.has_observing_update || observes_state(ledger, entry, failed_cas);
             match ledger.function(entry) {
                 Function::ReadReplica => {
-                    seen.has_replica_read = true;
                     seen.has_final_value |= entry.replied().is_some_and(|it| it != Datum::Nil)
                         && is_ordinary(ledger.version(number));
                     continue;
@@ -188,9 +203,7 @@ impl Seen {
                     seen.reads.add(ledger, entry);
                     seen.nil_reads += usize::from(entry.is_ok() && entry.reply == Datum::Nil);
                 }
-                Function::Other(name) if object_effect(name) == Some(Effect::Read) => {
-                    seen.reads.add(ledger, entry);
-                }
+                function if is_read(function) => seen.reads.add(ledger, entry),
                 Function::Other(_) => others.add(ledger, entry),
                 _ => seen.updates.add(ledger, entry),
             }
@@ -201,14 +214,8 @@ impl Seen {
             return seen;
         }
         // The outcome of an operation without a model may depend on anything.
-        Seen { has_observation: seen.has_observation || others.ok > 0, updates: others, ..seen }
-    }
-
-    /// Whether no operation could have shown that an update was lost.
-    fn is_blind(&self, counts_replica_reads: bool) -> bool {
-        self.reads.asked == 0
-            && !self.has_observation
-            && !(counts_replica_reads && self.has_replica_read)
+        let has_observing_update = seen.has_observing_update || others.ok > 0;
+        Seen { has_observing_update, updates: others, ..seen }
     }
 
     fn add_transaction(&mut self, ledger: &Ledger, entry: &Entry) {
@@ -233,7 +240,10 @@ impl Seen {
             Some("and no read was answered")
         } else if self.updates.asked > 0 && self.updates.failed == self.updates.asked {
             Some("and every update failed")
-        } else if needs_updates && self.updates.asked > 0 && self.updates.ok == 0 {
+        } else if self.updates.asked > 0
+            && self.updates.ok == 0
+            && (needs_updates || self.updates.asked > 1 && self.nil_reads == self.reads.asked)
+        {
             Some("and no update was acknowledged")
         } else if needs_updates
             && self.updates.ok > 0

@@ -10,6 +10,7 @@ pub(super) mod elections;
 pub(super) mod faults;
 pub(super) mod liveness;
 pub(super) mod malformed_notes;
+mod observation;
 pub(super) mod quiescence;
 pub(super) mod reaping;
 pub(super) mod recovery;

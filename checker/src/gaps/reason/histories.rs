@@ -11,7 +11,7 @@ macro_rules! with_histories {
         NoReads "no-reads" {
             kind: UnmetDemand,
             meaning: "A keyspace has updates, but no operation whose result could show their effect.",
-            remedy: "Record reads too.",
+            remedy: "Record reads of the same keys after the updates.",
         }
         NoFinalRead "no-final-read" {
             kind: UnmetDemand,
