@@ -42,6 +42,7 @@ pub use recognise::recognise;
 pub use tuples::Independent;
 
 use self::text::input::Input;
+use crate::histories::input_report::IgnoredField;
 use crate::history::{History, HistoryError};
 
 impl History {
@@ -60,6 +61,11 @@ impl History {
 /// Parses JSON lines as schism writes them. A truncated last line is an error.
 pub(crate) fn read_own(reader: impl Read) -> Result<History, HistoryError> {
     jsonl::read(reader, true)
+}
+
+/// Returns the ignored fields of all events in a JSON history, of which reading it examines only the first 64 KiB.
+pub fn ignored_fields(reader: impl Read) -> std::io::Result<Vec<IgnoredField>> {
+    json::ignored_fields(std::io::BufReader::new(Input::open(reader)?.into_reader()))
 }
 
 /// Parses a history in any format.
@@ -83,7 +89,8 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     let is_numbered = memchr::memmem::find(&input.head, b":index ").is_some();
     let has_events =
         format == Format::JsonLines && matches!(kind, json::Kind::Own | json::Kind::Events);
-    let ignored_fields = if has_events { json::ignored_fields(&input.head) } else { Vec::new() };
+    let ignored_fields =
+        has_events.then(|| json::ignored_fields(&input.head[..]).unwrap_or_default());
     let (whole, independent) = (input.into_reader(), options.independent);
     let has_own_format = matches!((format, &kind), (Format::JsonLines, json::Kind::Own));
     let history = match (format, kind) {
@@ -102,7 +109,8 @@ pub(crate) fn read(reader: impl Read, options: &Options<'_>) -> Result<History, 
     // Jepsen numbers events in their order, which is then certain.
     let history = if is_numbered { history.whose_order_is_certain() } else { history };
     let mut report = history.input().clone();
-    report.ignored_fields.extend(ignored_fields);
+    report.ignored_fields.extend(ignored_fields.into_iter().flatten());
+    report.has_unexamined_fields = has_events;
     if title > 0 {
         report.warnings.insert(0, "text before the first event was skipped".to_owned());
     }

@@ -10,6 +10,8 @@ pub struct InputReport {
     pub truncation: Option<String>,
     /// The fields of acknowledged operations in JSON that have no meaning for schism, sorted by name.
     pub ignored_fields: Vec<IgnoredField>,
+    /// Whether those are only the fields at the beginning of the file. `format::ignored_fields` finds all.
+    pub has_unexamined_fields: bool,
 }
 
 /// A field of a JSON history that has no meaning for schism.

@@ -4,6 +4,7 @@
 //! a key, and a correct store would then look invalid. This module finds those, so that no violation rests on them.
 
 use std::collections::BTreeMap;
+use std::io::{self, BufRead};
 
 use super::form::{parse_exact, with_exact_numbers};
 use crate::format::syntax::Form;
@@ -14,6 +15,9 @@ pub(super) type Fields<'t> = BTreeMap<String, Form<'t>>;
 
 /// The most names that are tracked, in case a recorder uses data as names.
 const NAMES_MAX: usize = 256;
+
+/// After so many operations, those without further fields say nothing new.
+const PLAIN_OPERATIONS_MAX: usize = 1000;
 
 /// The fields of an event that the parsers read, except for `error`.
 #[rustfmt::skip]
@@ -118,20 +122,27 @@ struct Usage {
 }
 
 impl ExtraFields {
-    /// Examines the `ok` events in `head`, the beginning of a file with one event a line.
-    pub(super) fn of_events(head: &[u8]) -> ExtraFields {
-        let mut all = ExtraFields::default();
-        for (line, text) in (1..).zip(head.split(|byte| *byte == b'\n')) {
-            let text = text.trim_ascii();
+    /// Examines the `ok` events in a text with one event a line.
+    pub(super) fn of_events(mut reader: impl BufRead) -> io::Result<ExtraFields> {
+        let (mut all, mut buffer) = (ExtraFields::default(), Vec::new());
+        let ok = memchr::memmem::Finder::new(b"\"ok\"");
+        for line in 1.. {
+            buffer.clear();
+            if reader.read_until(b'\n', &mut buffer)? == 0 {
+                break;
+            }
+            let text = buffer.trim_ascii();
             let text = text.strip_prefix(b"[").unwrap_or(text);
             let text = text.strip_suffix(b",").or(text.strip_suffix(b"]")).unwrap_or(text);
-            if memchr::memmem::find(text, b"\"ok\"").is_some()
+            if ok.find(text).is_some()
+                && (all.operations.iter().sum::<usize>() < PLAIN_OPERATIONS_MAX
+                    || has_further_field(text))
                 && let Ok(fields) = parse_exact(text, with_exact_numbers(text).as_deref())
             {
                 all.add_event(line, fields);
             }
         }
-        all
+        Ok(all)
     }
 
     fn add_event(&mut self, line: usize, mut fields: Fields<'_>) {
@@ -161,6 +172,7 @@ impl ExtraFields {
                 continue;
             }
             let has_failed = reports_failure(&name, &value);
+            let has_error_status = is_status_name(&name) && matches!(value, Form::Int(400..600));
             let usage = self.fields.entry(name).or_insert_with(|| Usage {
                 line: operation.line,
                 first: value.clone().into_owned(),
@@ -168,7 +180,7 @@ impl ExtraFields {
             });
             usage.operations[class] += 1;
             usage.reports_failure |= has_failed;
-            usage.mentions_failure |= mentions_failure(&value);
+            usage.mentions_failure |= has_error_status || mentions_failure(&value);
             usage.varies |= usage.first != value;
             usage.is_without_outcome |= !operation.has_outcome;
             usage.is_without_result |= operation.kind == OperationKind::EmptyRead;
@@ -190,8 +202,7 @@ impl ExtraFields {
         let is_uniform = !usage.varies && usage.operations == self.operations;
         let is_partial =
             (usage.operations.iter().zip(self.operations)).any(|(own, all)| (1..all).contains(own));
-        let is_status = matches!(usage.first, Form::Bool(_))
-            || STATUS_NAMES.iter().any(|part| name.to_lowercase().contains(part));
+        let is_status = matches!(usage.first, Form::Bool(_)) || is_status_name(name);
         let may_be_outcome = usage.is_without_outcome && (is_partial || is_status && !is_uniform);
         let may_be_result = usage.is_without_result && !self.has_read_result;
         let may_be_key = usage.is_without_key && usage.varies;
@@ -199,6 +210,19 @@ impl ExtraFields {
             || usage.mentions_failure && !is_uniform
             || !is_descriptive(name) && (may_be_outcome || may_be_result || may_be_key)
     }
+}
+
+/// Whether the event in `text` may have a field that is neither read nor Jepsen's `index`.
+fn has_further_field(text: &[u8]) -> bool {
+    memchr::memchr_iter(b':', text).any(|colon| {
+        let Some(before) = text[..colon].trim_ascii_end().strip_suffix(b"\"") else { return false };
+        let name = before.rsplit(|byte| *byte == b'"').next().unwrap_or_default();
+        name != b"index" && !OF_EVENTS.iter().any(|it| it.as_bytes() == name)
+    })
+}
+
+fn is_status_name(name: &str) -> bool {
+    !is_descriptive(name) && STATUS_NAMES.iter().any(|part| name.to_lowercase().contains(part))
 }
 
 /// Whether `value` is or contains a text such as `timeout`.
@@ -215,8 +239,11 @@ pub(super) fn mentions_failure(value: &Form<'_>) -> bool {
     }
 }
 
-/// Whether the last word of `name`, as in `request_id` or `requestId`, is a descriptive one.
+/// Whether the last word of `name`, as in `request_id` or `requestId`, is a descriptive one, and no word is about a failure.
 fn is_descriptive(name: &str) -> bool {
+    if ["err", "fail"].iter().any(|part| name.to_lowercase().contains(part)) {
+        return false;
+    }
     let last = name.rsplit(['_', '-', '.']).next().unwrap_or(name);
     let camel =
         last.rfind(|letter: char| letter.is_ascii_uppercase()).map_or(last, |at| &last[at..]);

@@ -90,9 +90,9 @@ fn may_have_tuples(event: &Event) -> bool {
     event.key.is_none() && event.process != Process::Nemesis && has_place_for_key
 }
 
-/// Returns the ignored fields of the events in `head`. The parsers skip such fields too fast to examine them.
-pub(super) fn ignored_fields(head: &[u8]) -> Vec<IgnoredField> {
-    extra_fields::ExtraFields::of_events(head).finish()
+/// Returns the ignored fields of the events in `text`. The parsers skip such fields too fast to examine them.
+pub(super) fn ignored_fields(text: impl std::io::BufRead) -> std::io::Result<Vec<IgnoredField>> {
+    Ok(extra_fields::ExtraFields::of_events(text)?.finish())
 }
 
 /// Parses events in any layout.

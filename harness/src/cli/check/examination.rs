@@ -214,7 +214,13 @@ impl Examination<'_> {
 
     /// Fails if an ignored field may explain the violation in `history`, and otherwise names the ignored ones.
     fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
-        let fields = &history.input().ignored_fields;
+        let (input, files) = (history.input(), &self.source.files);
+        let fields = if input.has_unexamined_fields && reading::can_repeat(files) {
+            let reader = reading::open(files).map_err(Failure::usage)?;
+            checker::format::ignored_fields(reader).map_err(Failure::usage)?
+        } else {
+            input.ignored_fields.clone()
+        };
         let quote = |name: &str| format!("`{}`", one_line(name, 100));
         if let Some(field) = fields.iter().filter(|it| it.is_ambiguous).min_by_key(|it| it.line) {
             return Err(Failure::usage(anyhow!(

@@ -128,7 +128,7 @@ fn count_lines(file: &Path) -> std::io::Result<usize> {
     lines.try_fold(0, |count, line| line.map(|_| count + 1))
 }
 
-fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
+pub(super) fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
     let mut all: Option<Box<dyn Read>> = None;
     for file in files {
         let name = file.display().to_string();

@@ -96,6 +96,19 @@ fn a_violation_is_not_reported_while_an_ignored_field_may_explain_it() {
     }
 }
 
+#[test]
+fn a_field_that_reports_a_failure_is_found_late_in_a_long_history() {
+    let here = Workspace::empty();
+    let mut operations: Vec<_> = (0..1500).map(|it| (0, "write", "1", it * 2)).collect();
+    operations.extend([(0, "write", "2", 4000), (0, "read", "1", 4002)]);
+    let write = r#""ok","f":"write","value":2"#;
+    here.write(
+        "h.jsonl",
+        &events(&operations).replace(write, &format!(r#"{write},"error":"timeout""#)),
+    );
+    assert_has(&here.schism("check h.jsonl", 254).err, "its field `error` (first on line 3002)");
+}
+
 /// Returns a recorded run with a stale read.
 fn recorded_run() -> Workspace {
     let here = Workspace::empty();
