@@ -112,7 +112,16 @@ impl SnapshotDirectory<'_> {
         // A subdirectory of `top` with the same name would own these snapshots.
         let starts = (0..names.len()).filter(|start| !top.join(names[*start]).exists());
         let mut homes = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
-        let home = homes.find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
+        let home = homes.clone().find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
+        // A new part has no snapshots yet, but its siblings have.
+        let siblings = whole.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
+        let siblings = siblings.flatten().filter(|it| it.path().is_dir());
+        let siblings: Vec<_> =
+            siblings.map(|it| it.file_name()).filter(|it| !top.join(it).exists()).collect();
+        let is_new = !snapshots.iter().any(|it| self.path.join(it).is_file());
+        let has_sibling =
+            |home: &PathBuf| siblings.iter().any(|it| home.with_file_name(it).is_dir());
+        let home = home.or_else(|| homes.find(|home| is_new && has_sibling(home)));
         home.unwrap_or_else(|| self.path.to_owned())
     }
 

@@ -119,7 +119,9 @@ fn an_update_changes_only_the_snapshots_of_the_named_histories() {
         here.schism(&format!("check {part} --snapshot snapshots/"), 0);
         here.schism(&format!("check {part} --snapshot snapshots/ --update-snapshot"), 0);
     }
-    assert_eq!(here.list("snapshots"), ["etcd", "redis"]);
+    here.write("all/new/1.edn", STALE);
+    here.schism("check all/new --snapshot snapshots/ --update-snapshot", 0);
+    assert_eq!(here.list("snapshots"), ["etcd", "new", "redis"]);
     here.schism("check unrelated --snapshot snapshots/ --update-snapshot", 0);
     assert_eq!(here.list("snapshots/redis"), ["1.edn.snap", "2.edn.snap"]);
 }
