@@ -24,6 +24,8 @@ pub struct Recording {
     pub completed: u64,
     /// Names of the kinds of operations.
     pub kinds: Vec<&'static str>,
+    /// For each kind: whether an operation of it has had its effect, or `None` if none has ended.
+    pub has_succeeded: Vec<Option<bool>>,
     /// Latencies by the interval in which operations were due.
     pub intervals: Vec<Interval>,
     /// Times from sending to the answer.

@@ -51,7 +51,7 @@ impl Bench {
         let sustained = Step::sustained(&self.steps);
         match sustained.max_by(|one, other| one.ok_per_second.total_cmp(&other.ok_per_second)) {
             None if self.ruling.verdict() == Verdict::Valid => {
-                "No step ran at its full rate without failures, which the thresholds or waivers accept.".to_owned()
+                "No step ran at its full rate without failures, but each is within the limits or has a waiver.".to_owned()
             }
             None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
             Some(step) => {

@@ -30,6 +30,8 @@ pub enum Response {
     Done,
     /// A read succeeded, but lacked a record.
     Missing,
+    /// A compare-and-set found another value.
+    Mismatch,
     /// It failed with this message.
     Failed(String),
 }

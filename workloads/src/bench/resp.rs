@@ -26,6 +26,8 @@ pub(super) struct RespPipeline {
 /// The meaning of a reply.
 enum Expected {
     Response,
+    /// So many values.
+    Records(usize),
     /// The value that a compare-and-set replaces.
     OldValue {
         key: Bytes,
@@ -108,7 +110,7 @@ impl Pipeline for RespPipeline {
                 let mut words = vec![Bytes::from_static(b"MGET")];
                 words.extend((first..end).map(|record| records.owned_key(record)));
                 self.stream.queue(&words);
-                self.tickets.push_back((ticket, Expected::Response));
+                self.tickets.push_back((ticket, Expected::Records(words.len() - 1)));
             }
         }
     }
@@ -148,7 +150,10 @@ impl Pipeline for RespPipeline {
                 (Expected::Unconfirmed, Reply::Error(error)) => self.write_error = Some(error),
                 (Expected::Unconfirmed, _) => {}
                 (Expected::Confirmation, Reply::Nil) => {
-                    return Poll::Ready(Ok((ticket, Response::Done)));
+                    return Poll::Ready(Ok((ticket, Response::Mismatch)));
+                }
+                (Expected::Records(count), Reply::Array(values)) if values.len() < count => {
+                    return Poll::Ready(Ok((ticket, Response::Missing)));
                 }
                 (_, reply) => {
                     let reply = self.write_error.take().map_or(reply, Reply::Error);

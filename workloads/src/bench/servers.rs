@@ -149,7 +149,10 @@ async fn call_etcd(mut client: EtcdClient, reads: Reads, call: Call) -> io::Resu
         Call::Get { key } => client.get(&key, reads).await.map(|found| found.is_some()),
         Call::Put { key, value } => client.set(&key, &value).await.map(|()| true),
         Call::CompareAndSet { key, value } => match client.get(&key, reads).await {
-            Ok(Some(old)) => client.compare_and_set(key, [old.value, value]).await.map(|_| true),
+            Ok(Some(old)) => match client.compare_and_set(key, [old.value, value]).await {
+                Ok(false) => return Ok(Response::Mismatch),
+                other => other,
+            },
             other => other.map(|_| false),
         },
         Call::Scan { first, end, count } => {

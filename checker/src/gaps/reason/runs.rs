@@ -19,8 +19,8 @@ macro_rules! with_runs {
         }
         OperationUnused "operation-unused" {
             kind: UnmetDemand,
-            meaning: "The workload asks for deletes or compare-and-sets, but none succeeded.",
-            remedy: "Implement it in the client, or set `delete-ratio` or `cas-ratio` to 0.",
+            meaning: "The workload asks for deletes or compare-and-sets, or a benchmark for any kind of operation, but none succeeded.",
+            remedy: "Implement it in the client, set `delete-ratio` or `cas-ratio` to 0, or take it out of the mix.",
         }
         UnreachedNode "unreached-node" {
             kind: Symptom,
@@ -56,7 +56,7 @@ macro_rules! with_runs {
         }
         UncleanShutdown "unclean-shutdown" {
             kind: Symptom,
-            meaning: "A node that was asked to stop ended with an unusual exit code or signal, and with no sign of a crash.",
+            meaning: "A node that was asked to stop ended with an unusual exit code, signal or message that does not prove a crash.",
             remedy: "Read its log. If that is how it stops, set the target's `stop-exit-code` or `stop-signal`.",
         }
         DataOutsideDisk "data-outside-disk" {

@@ -27,6 +27,8 @@ pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Prob
         recording.nodes.iter().filter_map(|it| uneven_share(benchmark, recording, &step, it));
     let gaps = [
         unexplained_failures(benchmark, recording),
+        unused_operation(recording),
+        lasting_silence(benchmark, recording),
         missing_load(benchmark, recording, &step),
         missing_overload(&step),
     ];
@@ -73,6 +75,21 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     let error =
         recording.troubles.first_error.as_ref().map(|it| format!(" (the first error: {it})"));
     Some(Reason::FailedOperations.because(what + &error.unwrap_or_default()))
+}
+
+/// Reports a kind of operation that always failed or mismatched, however rare it is in the mix.
+fn unused_operation(recording: &Recording) -> Option<Undecided> {
+    let kind = recording.has_succeeded.iter().position(|it| *it == Some(false))?;
+    let error = recording.troubles.first_error.as_deref().unwrap_or("a mismatch");
+    let detail = format!("no `{}` succeeded (the first error: {error})", recording.kinds[kind]);
+    (recording.service_times.count() > 0).then(|| Reason::OperationUnused.because(detail))
+}
+
+/// Reports a node that stopped answering, however late in the step, and did not answer the probes after it.
+fn lasting_silence(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
+    let is_silent = recording.estimates.lower_bounds > 0 && recording.service_times.count() > 0;
+    (is_silent && !may_lose_members(benchmark))
+        .then(|| Reason::SilentNode.because("a node stopped answering, and did not answer again"))
 }
 
 /// Reports that the server did not get or did not handle the asked rate.

@@ -50,7 +50,9 @@ impl Demand for Loading<'_> {
         self.operations.complete(flight.operation, response == Response::Done);
         match response {
             Response::Done => self.last_stored = now,
-            Response::Missing => "a write was answered with nil".clone_into(&mut self.last_error),
+            Response::Missing | Response::Mismatch => {
+                "a write was answered with nil".clone_into(&mut self.last_error)
+            }
             Response::Failed(error) => self.last_error = error,
         }
     }

@@ -103,6 +103,7 @@ impl<'s> Measurement<'s> {
                     .map_or(0.0, |(spike, rate)| spike.extra_operations(rate)),
                 duration,
                 kinds,
+                has_succeeded: vec![None; Kind::SUPPORTED.len()],
                 intervals,
                 nodes,
                 ..Recording::default()
@@ -153,8 +154,15 @@ impl<'s> Measurement<'s> {
         )
     }
 
+    #[inline]
+    fn note_effect(&mut self, flight: InFlight, has_effect: bool) {
+        *self.recording.has_succeeded[flight.operation.kind as usize].get_or_insert(false) |=
+            has_effect;
+    }
+
     fn count_failure(&mut self, flight: InFlight, error: &str, now: Instant) {
         self.operations.complete(flight.operation, false);
+        self.note_effect(flight, false);
         if flight.due >= self.measured.start {
             self.add_to_period(flight.due, Outcome::Unsuccessful, now);
             self.recording.troubles.failed += 1;
@@ -214,6 +222,7 @@ impl Demand for Measurement<'_> {
             return self.count_failure(flight, "a record was not found", now);
         }
         self.operations.complete(flight.operation, true);
+        self.note_effect(flight, response == Response::Done);
         self.recording.completed += u64::from(self.measured.contains(&now));
         let Some(interval) = self.interval_of(flight.due) else { return };
         self.last_answers[flight.node] = (now, self.recording.completed);

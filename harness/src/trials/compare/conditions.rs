@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Finding, Reason, Ruling, Undecided, Verdict, Waived};
 use itertools::Itertools as _;
-use results::bench::{Bench, Step};
+use results::bench::{Bench, Check, Step};
 use results::{RunInfo, Summary};
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::Suite;
+
+/// Failed operations are in no percentile. If their share rises by so much, a comparison is unknown, and by the second a gate fails.
+const FAILURES_UNKNOWN: f64 = 0.001;
+const FAILURES_INVALID: f64 = 0.01;
 
 /// The settings of a load, by their names.
 pub(crate) type Load = BTreeMap<String, String>;
@@ -28,6 +32,8 @@ pub(crate) struct Conditions {
     pub(crate) failure: Option<String>,
     /// Whether the load generator had no CPU time to spare in some step.
     is_generator_busy: bool,
+    /// The name of each step of a benchmark, and the share of its operations that failed or were shed.
+    failures: Vec<(String, f64)>,
     undecided: Vec<Undecided>,
     waived: Vec<Waived>,
 }
@@ -57,6 +63,9 @@ impl Conditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
         let failed =
             bench.checks.iter().find(|it| !it.is_met).map(|it| it.summary.trim_end_matches('.'));
+        let failures = |it: &Step| {
+            (it.name(), (it.troubles.failed + it.troubles.shed) as f64 / it.due.max(1) as f64)
+        };
         Conditions {
             network_mode: Some(network_mode(&bench.run)),
             failure: bench
@@ -64,6 +73,7 @@ impl Conditions {
                 .is_violated
                 .then(|| format!("a benchmark failed ({})", failed.unwrap_or_default())),
             is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
+            failures: bench.steps.iter().map(failures).collect(),
             undecided: bench.ruling.undecided.clone(),
             waived: bench.ruling.waived.clone(),
             ..Conditions::planned(&bench.run.configuration, Some(machine.to_owned()))
@@ -111,6 +121,31 @@ pub(crate) fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool)
     ];
     let own = [own_gaps(before, "baseline"), own_gaps(after, "new")];
     between.into_iter().flatten().chain(own.into_iter().flatten()).collect()
+}
+
+/// Keeps a server from passing by refusing the requests that would be slow.
+pub(super) fn more_failures(
+    before: &[Conditions],
+    after: &[Conditions],
+) -> Vec<Result<Check, Undecided>> {
+    let compare = |name: &String| {
+        let [old, new] = [before, after].map(|side| {
+            let steps = side.iter().flat_map(|it| &it.failures);
+            steps.filter(|it| it.0 == *name).map(|it| it.1).collect_vec()
+        });
+        let highest_old = old.iter().copied().reduce(f64::max)?;
+        let [mean_old, mean_new] = [&old, &new].map(|it| it.iter().sum::<f64>() / it.len() as f64);
+        let [old_percent, new_percent] = [mean_old, mean_new].map(|it| it * 100.0);
+        let detail = format!(
+            "{name}: {new_percent:.2}% of the operations failed or were shed, and {old_percent:.2}% in the baseline"
+        );
+        if new.iter().all(|it| *it > highest_old + FAILURES_INVALID) {
+            return Some(Ok(Check::failed(format!("At {detail}."))));
+        }
+        (mean_new > highest_old + FAILURES_UNKNOWN)
+            .then(|| Reason::FailedOperations.unknown(format!("at {detail}")))
+    };
+    after.iter().flat_map(|it| &it.failures).map(|it| &it.0).unique().filter_map(compare).collect()
 }
 
 /// Returns the gaps that the waivers of these runs have accepted.

@@ -27,6 +27,12 @@ impl Comparison {
         let mut comparison = Comparison::of(before, after, pairs);
         let [old, new] = [before, after].map(Side::conditions);
         comparison.gaps = conditions::gaps(&old, &new, pairs);
+        comparison.gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| {
+            it.map_or_else(
+                |gap| gap,
+                |check| Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
+            )
+        }));
         comparison.waived = conditions::waived(&old, &new);
         let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), pairs);
         if (comparison.with_change(Change::Worse).count() > 0)

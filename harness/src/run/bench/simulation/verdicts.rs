@@ -28,6 +28,25 @@ async fn over_one_percent_of_failures_need_a_threshold_that_allows_them() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_server_that_hangs_in_the_last_moments_is_unknown() {
+    let reply_time = |_, sent_ms| reply_after(10_970..u32::MAX, sent_ms);
+    let ruled = rule(FILE, Conditions { reply_time: &reply_time, ..Conditions::PERFECT });
+    assert_eq!(ruled, (Verdict::Unknown, vec![Reason::SilentNode]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rare_kind_of_operation_must_succeed_too() {
+    // Updates are answered at odd milliseconds, when all replies are errors.
+    let reply_time = |flight: InFlight, sent_ms: u32| {
+        (sent_ms + 2) & !1 | u32::from(flight.operation.kind == workloads::bench::Kind::Update)
+    };
+    let conditions =
+        Conditions { reply_time: &reply_time, fails: &|ms| ms % 2 == 1, ..Conditions::PERFECT };
+    let ruled = rule(&file_with("mix: 'read=995,update=5'", ""), conditions);
+    assert_eq!(ruled, (Verdict::Unknown, vec![Reason::OperationUnused]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_fault_explains_only_the_failures_during_it_and_soon_after() {
     let with = |thresholds: &str, failing_ms: Range<u32>| {
         let file = file_with(

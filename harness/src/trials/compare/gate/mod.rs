@@ -21,10 +21,6 @@ use super::figure::Delays;
 use super::{CHANCE, Ratio, Round, conditions};
 use crate::run::bench::Conclusion;
 
-/// Failed operations are in no percentile. If their share rises by so much, the gate is unknown, and by the second fails.
-const FAILURES_UNKNOWN: f64 = 0.001;
-const FAILURES_INVALID: f64 = 0.01;
-
 /// The rounds of both sides.
 pub(crate) struct Rounds<'r> {
     /// Empty without a baseline.
@@ -68,7 +64,7 @@ impl Rounds<'_> {
                     .zip(&mut metrics)
                     .flat_map(|(limit, figures)| self.decide(*limit, figures, confidence, waivers)),
             );
-            conclusion.extend((0..self.steps().len()).filter_map(|step| self.more_failures(step)));
+            conclusion.extend(conditions::more_failures(&old, &new));
         }
         let scope = self.candidate.iter().flat_map(|it| &it.bench.ruling.not_checked).unique();
         conclusion.gaps.extend(scope.map(Gap::scope));
@@ -176,30 +172,6 @@ impl Rounds<'_> {
         figures.is_within = counts.then_some(is_within);
         let check = counts.then(|| Check { is_met: is_within, summary: result + "." });
         late.map(Err).into_iter().chain(check.map(Ok)).collect()
-    }
-
-    /// Keeps a server from passing by refusing the requests that would be slow.
-    fn more_failures(&self, step: usize) -> Option<Result<Check, Undecided>> {
-        let shares = |rounds: &[Round]| {
-            let steps = rounds.iter().filter_map(|it| it.bench.steps.get(step));
-            steps
-                .map(|it| (it.troubles.failed + it.troubles.shed) as f64 / it.due.max(1) as f64)
-                .collect_vec()
-        };
-        let [old, new] = [self.baseline, self.candidate].map(shares);
-        let highest_old = old.iter().copied().fold(0.0, f64::max);
-        let [mean_old, mean_new] =
-            [&old, &new].map(|it| it.iter().sum::<f64>() / it.len().max(1) as f64);
-        let (name, [old_percent, new_percent]) =
-            (self.steps()[step].name(), [mean_old, mean_new].map(|it| it * 100.0));
-        let detail = format!(
-            "{name}: {new_percent:.2}% of the operations failed or were shed, and {old_percent:.2}% in the baseline"
-        );
-        if new.iter().all(|it| *it > highest_old + FAILURES_INVALID) {
-            return Some(Ok(Check::failed(format!("At {detail}."))));
-        }
-        (mean_new > highest_old + FAILURES_UNKNOWN)
-            .then(|| Reason::FailedOperations.unknown(format!("at {detail}")))
     }
 }
 
