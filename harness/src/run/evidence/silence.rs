@@ -27,6 +27,8 @@ pub(crate) enum Failure {
 pub(crate) struct Responses {
     /// The nodes that have served any workload, or refused this one while the cluster was healthy.
     answering: BTreeSet<String>,
+    /// The nodes that are expected to answer because their peers did, even if they had no client.
+    peers: BTreeSet<String>,
     /// The last error of each function and node while the cluster was healthy, without its numbers.
     usual_errors: BTreeSet<String>,
     /// Whether a node only let requests time out even then, as a standby may.
@@ -64,10 +66,17 @@ impl Responses {
         }
         let errors = latest.values().filter(|it| is_prompt(it)).filter_map(|it| it.error.as_ref());
         Responses {
+            peers: BTreeSet::new(),
             usual_errors: errors.map(|it| without_numbers(it)).collect(),
             has_standby: latest.keys().any(|(node, _)| !answering.contains(node)),
             answering: answering.into_iter().cloned().collect(),
         }
+    }
+
+    /// Expects an answer of all nodes that the clients may use, if several of them have answered.
+    pub(crate) fn among(self, placed: &BTreeSet<String>) -> Responses {
+        let are_alike = !self.has_standby && placed.intersection(&self.answering).count() > 1;
+        Responses { peers: if are_alike { placed.clone() } else { BTreeSet::new() }, ..self }
     }
 
     /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
@@ -77,7 +86,8 @@ impl Responses {
             Failure::Refused => false,
             Failure::TimedOut => true,
             Failure::Lost => {
-                has_answered && !self.usual_errors.contains(&without_numbers(&request.error))
+                (has_answered || self.peers.contains(&request.node))
+                    && !self.usual_errors.contains(&without_numbers(&request.error))
             }
         };
         let is_outage = failure == Failure::TimedOut && has_answered && !self.has_standby;
@@ -118,8 +128,9 @@ mod tests {
         );
         let history = History::parse(lines.as_bytes()).unwrap();
         let request = Unserved { node: node.into(), error: error.into(), ..Unserved::default() };
-        let silence =
-            Responses::of(&history, "k", Duration::from_secs(1)).silence(request, failure)?;
+        let placed = ["n1", "n2", "n4"].map(str::to_owned).into();
+        let responses = Responses::of(&history, "k", Duration::from_secs(1)).among(&placed);
+        let silence = responses.silence(request, failure)?;
         assert_eq!(silence.note(false).f.name(), Limits::NAME);
         Some(silence.note(true).f.name().to_owned())
     }
@@ -135,6 +146,9 @@ mod tests {
             (follower, "n2", "timeout", Failure::TimedOut, outage),
             (follower, "n3", "timeout", Failure::TimedOut, gap),
             (follower, "n3", "connection refused", Failure::Lost, None),
+            (follower, "n4", "connection refused", Failure::Lost, gap),
+            (follower, "n4", "leader is n2", Failure::Lost, None),
+            (standby, "n4", "connection refused", Failure::Lost, None),
             (standby, "n1", "timeout", Failure::TimedOut, gap),
         ] {
             assert_eq!(note(before, node, error, failure).as_deref(), expected, "{node}: {error}");

@@ -53,6 +53,8 @@ struct Probes<'a, 'r> {
     nodes: Vec<Node>,
     /// The members outside the workload's placement.
     others: Vec<Node>,
+    /// The members within it.
+    placed: BTreeSet<String>,
     /// The nodes whose last probe of a function followed other updates.
     prepared: BTreeSet<String>,
     /// The nodes that the probes of any workload have found silent.
@@ -111,6 +113,7 @@ pub(crate) async fn probe_service(
     let mut silent = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
+        let placed = nodes.iter().map(|(name, _)| name.clone()).collect();
         // The leader may have moved away from the nodes that the clients are pinned to.
         if plan.suite.cluster.supports(Capability::Leader) {
             nodes.append(&mut others);
@@ -124,13 +127,16 @@ pub(crate) async fn probe_service(
                 kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
             }
         }
-        // Without faults there is nothing to recover from, so any success is evidence.
-        let is_served = |kind| past.was_served_after_faults(kind);
+        // Without faults there is nothing to recover from, so the clients' last successes are evidence.
+        let service = run.service.of(&*workload);
+        let is_served = |kind| {
+            past.was_served_after_faults(kind)
+                && service.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
+        };
         let has_evidence =
             !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served);
         let draws = Draws::new(plan, index, generator);
         let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
-        let service = run.service.of(&*workload);
         let prepared = BTreeSet::new();
         let mut probes = Probes {
             run,
@@ -144,6 +150,7 @@ pub(crate) async fn probe_service(
             draws,
             nodes,
             others,
+            placed,
             prepared,
             silent: &mut silent,
             timeout: plan.suite.workloads[index].timeout,

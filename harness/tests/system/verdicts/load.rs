@@ -7,7 +7,7 @@ use crate::workspace::{Workspace, assert_has};
 
 #[test]
 #[ignore = "slow tier"]
-fn a_server_that_is_slow_or_mostly_fails_is_unknown() {
+fn a_server_that_is_slow_mostly_fails_or_stops_writing_is_unknown() {
     require::target(&["python3"]);
     let here = Workspace::new();
     here.schism("init", 0);
@@ -19,12 +19,19 @@ fn a_server_that_is_slow_or_mostly_fails_is_unknown() {
         } },
         "workloads": [{ "workload": { "register": {} }, "clients": 2, "rate": 50, "timeout": "3s" }],
         "phases": { "warm-up": "5s", "faults": "0s", "recovery": "0s", "quiesce": "30s" },
+        "timeouts": { "recovery": "5s" },
     });
     here.write("suite.yaml", &suite.to_string());
     let (server, head) = (here.read("server.py"), "def serve(request: str) -> str:\n");
     for (defect, code, expected) in [
         ("pass", 0, "Valid."),
         ("if request.startswith('SET'): time.sleep(0.9)", 2, "without faults"),
+        (
+            "if request.startswith('SET') and time.monotonic() > globals().setdefault('first', time.monotonic()) + 4: \
+             return 'UNAVAILABLE'",
+            2,
+            "not-recovered",
+        ),
         (
             "if request.startswith(('GET', 'SET')) and os.urandom(1)[0] > 50: return 'UNAVAILABLE'",
             2,
