@@ -33,6 +33,26 @@ enum Outcome {
     Crash,
 }
 
+/// The worst that a node has logged since it was asked to stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Logged {
+    Nothing,
+    /// A fatal error or an exception, which may only acknowledge the signal.
+    Error,
+    /// A panic or a failed assertion.
+    Panic,
+}
+
+impl Logged {
+    fn of(cause: Option<&str>) -> Logged {
+        match cause.map(str::to_lowercase) {
+            None => Logged::Nothing,
+            Some(it) if it.contains("panic") || it.contains("assert") => Logged::Panic,
+            Some(_) => Logged::Error,
+        }
+    }
+}
+
 /// Returns the signal that has ended a process. A shell reports that of its child as 128 plus its number.
 fn signal_of(exit: ExitEvidence) -> Option<Signal> {
     Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()
@@ -44,12 +64,15 @@ pub(crate) fn has_fatal_signal(exit: ExitEvidence) -> bool {
     matches!(signal_of(exit), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP))
 }
 
-/// `has_cause` says that the node has logged a fatal message since it was asked to stop.
-fn classify(exit: ExitEvidence, has_cause: bool, stopping: Stopping) -> Outcome {
+fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> Outcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     let is_alone = stopping == Stopping::Alone;
+    let logged = if stopping == Stopping::WithDependencies { Logged::Nothing } else { logged };
     match (signal_of(exit), exit.code) {
         _ if has_fatal_signal(exit) => Outcome::Crash,
+        // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
+        (None, Some(0)) if logged == Logged::Panic => Outcome::Unclean,
+        (None, Some(1)) if logged == Logged::Error => Outcome::Unclean,
         // Only these two ask a process to end even if it has no handler.
         // A shell also reports the signal that it has trapped and passed on.
         (Some(SIGTERM | SIGINT), _)
@@ -58,11 +81,8 @@ fn classify(exit: ExitEvidence, has_cause: bool, stopping: Stopping) -> Outcome 
         (Some(_), _) if is_alone => Outcome::Unclean,
         // The signal was the harness's: a wrapper has died of the stop signal, or the node was too slow.
         (Some(_), _) => Outcome::Clean,
-        (None, code)
-            if stopping != Stopping::WithDependencies && (has_cause || code == Some(PANICKED)) =>
-        {
-            Outcome::Crash
-        }
+        (None, _) if logged != Logged::Nothing => Outcome::Crash,
+        (None, Some(PANICKED)) if stopping != Stopping::WithDependencies => Outcome::Crash,
         // Many servers and wrappers exit with 1 after SIGTERM.
         (None, Some(1)) if !is_alone => Outcome::Clean,
         (None, _) => Outcome::Unclean,
@@ -83,8 +103,8 @@ impl Node {
                 || self.launch.may_exit.allows(code)
         });
         let ending = self.ending_since(log_length);
-        let outcome =
-            classify(exit, ending.as_ref().is_some_and(|it| it.cause.is_some()), stopping);
+        let logged = Logged::of(ending.as_ref().and_then(|it| it.cause.as_deref()));
+        let outcome = classify(exit, logged, stopping);
         if is_usual || outcome == Outcome::Clean || self.may_fail(exit)? {
             return Ok(());
         }
@@ -135,25 +155,29 @@ mod tests {
     fn an_exit_is_a_crash_only_with_evidence_that_the_harness_did_not_cause() {
         let code = |it| ExitEvidence { code: Some(it), signal: None };
         let signal = |it: Signal| ExitEvidence { code: None, signal: Some(it as i32) };
-        for (exit, has_cause, expected) in [
-            (code(0), true, [Clean; 3]),
-            (code(143), true, [Clean; 3]),
-            (code(138), false, [Clean; 3]),
-            (signal(Signal::SIGINT), true, [Clean; 3]),
-            (signal(Signal::SIGSEGV), false, [Crash; 3]),
-            (code(134), false, [Crash; 3]),
-            (signal(Signal::SIGUSR1), false, [Unclean, Clean, Clean]),
-            (signal(Signal::SIGKILL), false, [Unclean, Clean, Clean]),
-            (code(101), false, [Crash, Crash, Unclean]),
-            (code(2), true, [Crash, Crash, Unclean]),
-            (code(1), true, [Crash, Crash, Clean]),
-            (code(1), false, [Unclean, Clean, Clean]),
-            (code(3), false, [Unclean; 3]),
-            (code(255), false, [Unclean; 3]),
+        let (error, panic) =
+            (Some("KeyboardInterrupt"), Some("thread 'wal' panicked at src/wal.rs:8:9"));
+        for (exit, cause, expected) in [
+            (code(0), panic, [Unclean, Unclean, Clean]),
+            (code(1), error, [Unclean, Unclean, Clean]),
+            (code(0), error, [Clean; 3]),
+            (code(143), error, [Clean; 3]),
+            (code(138), None, [Clean; 3]),
+            (signal(Signal::SIGINT), error, [Clean; 3]),
+            (signal(Signal::SIGSEGV), None, [Crash; 3]),
+            (code(134), None, [Crash; 3]),
+            (signal(Signal::SIGUSR1), None, [Unclean, Clean, Clean]),
+            (signal(Signal::SIGKILL), None, [Unclean, Clean, Clean]),
+            (code(101), None, [Crash, Crash, Unclean]),
+            (code(2), error, [Crash, Crash, Unclean]),
+            (code(1), panic, [Crash, Crash, Clean]),
+            (code(1), None, [Unclean, Clean, Clean]),
+            (code(3), None, [Unclean; 3]),
+            (code(255), None, [Unclean; 3]),
         ] {
             let outcomes = [Stopping::Alone, Stopping::WithPeers, Stopping::WithDependencies]
-                .map(|it| classify(exit, has_cause, it));
-            assert_eq!(outcomes, expected, "{exit}, {has_cause}");
+                .map(|it| classify(exit, Logged::of(cause), it));
+            assert_eq!(outcomes, expected, "{exit}, {cause:?}");
         }
     }
 }
