@@ -216,6 +216,7 @@ fn run_command_line() -> u8 {
         print_error(&format!("error: {error:#}"));
         return HARNESS_FAILED;
     }
+    secrets::take_inherited();
     console::respect_dumb_terminal();
     let matches = help::grouped(Arguments::command())
         .after_help(format!("{EXIT_CODES}\nManual: {}", manual::location()))

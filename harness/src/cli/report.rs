@@ -42,10 +42,10 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
             let reproduction =
                 Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
             // The new reports must mask what the old ones did.
-            reproduction.screen()?;
+            let screen = reproduction.screen()?;
             let verdict = match reproduction.findings_without_history() {
                 Some(findings) => report_findings(&reproduction, &findings, reporter),
-                None => report_history(&reproduction, arguments, reporter),
+                None => report_history(&reproduction, &screen, arguments, reporter),
             };
             verdict.map(exit_code)
         }),
@@ -54,10 +54,17 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
 
 fn report_history(
     reproduction: &Reproduction,
+    screen: &results::artifact::Screen,
     arguments: &ReportArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let directory = reproduction.directory()?;
+    if let Some(name) = screen.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
+        return Err(Failure::usage(anyhow!(
+            "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
+             which leaves the reports as they are"
+        )));
+    }
     let plan = reproduction.recorded_plan()?;
     if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
     {

@@ -9,11 +9,13 @@ const SECRET_ENDINGS: &str =
     "SECRET PASSWORD PASSWD PASSPHRASE CREDENTIAL TOKEN APIKEY ACCESSKEY PRIVATEKEY COOKIE";
 /// It also does if it equals one of these.
 const SECRET_WORDS: &str = "PASS PW SSHPASS REQUIREPASS MASTERAUTH AUTH AUTHORIZATION SECRETS \
-    CREDENTIALS PASSWORDS PAT SALT WEBHOOK";
+    CREDENTIALS PASSWORDS PAT SALT WEBHOOK BEARER";
 /// A name that ends with one of these words configures a secret, or identifies something.
 const SETTING_WORDS: &str = "FILE PATH DIR SOCK METHOD PLUGIN ENCRYPTION ENABLED TYPE MODE TTL \
     TIMEOUT LENGTH USER USERNAME NAME HOST HOSTNAME PORT ID IMAGE TAG VERSION SHA COMMIT REVISION \
-    DIGEST CHARSET COLLATION";
+    DIGEST CHARSET COLLATION DOMAIN BUCKET SIZE";
+/// A key or token of one of these kinds places or identifies data.
+const DATA_WORDS: &str = "ROUTING PARTITION SORT SHARD SHARDING RANGE ROW HOT LEADER ELECTION LOCK CACHE FOREIGN INITIAL";
 const SWITCHES: &str = "TRUE FALSE YES NO ON OFF NONE NULL 0 1";
 /// How the tokens of GitHub, GitLab, Slack, Stripe and AWS, and JSON web tokens begin.
 const TOKEN_PREFIXES: &str = "ghp_ ghs_ gho_ github_pat_ glpat- xoxb- xoxp- sk_live_ AKIA eyJ";
@@ -41,7 +43,9 @@ pub(crate) fn is_secret_name(name: &str) -> bool {
     let is_secret_word = |word: &str| {
         is_in(SECRET_WORDS, word) || SECRET_ENDINGS.split(' ').any(|it| word.ends_with(it))
     };
+    let is_of_data = matches!(words(name).collect::<Vec<_>>()[..], [.., kind, "KEY" | "TOKEN"] if is_in(DATA_WORDS, kind));
     !is_setting_name(name)
+        && !is_of_data
         && (words(name).any(is_secret_word) || name.ends_with("KEY") || name.ends_with("_PWD"))
 }
 
@@ -93,7 +97,9 @@ fn login_password(address: &str) -> Option<&str> {
 fn secret_fields(text: &str) -> impl Iterator<Item = &str> {
     let separators = text.match_indices('=').chain(text.match_indices("\":"));
     separators.chain(text.match_indices(": ")).filter_map(|(at, separator)| {
-        let name = text[..at].rsplit(|it: char| !it.is_alphanumeric() && it != '_').next()?;
+        let name =
+            text[..at].rsplit(|it: char| !it.is_alphanumeric() && !"_-".contains(it)).next()?;
+        let name = name.trim_start_matches('-');
         let rest = text[at + separator.len()..].trim_start_matches(' ');
         let value = match rest.chars().next()? {
             quote @ ('"' | '\'') => rest[1..].split(quote).next()?,
@@ -181,6 +187,7 @@ mod tests {
             "host=db password='made-up' user=app",
             "Server=db;Pwd=made-up;",
             r#"{"user":"app","token":"made-up"}"#,
+            r#"{"api-key": "made-up"}"#,
         ] {
             assert_eq!(secret_parts("DATABASE", value), ["made-up"], "{value}");
         }
@@ -190,6 +197,9 @@ mod tests {
     fn a_setting_is_no_secret() {
         for (name, value) in [
             ("PWD", "/home/me"),
+            ("ROUTING_KEY", "orders.created"),
+            ("--partition-key", "customer_id"),
+            ("COOKIE_DOMAIN", "shop.example.com"),
             ("BYPASS_KEYSPACE", "register"),
             ("ALLOW_EMPTY_PASSWORD", "yes"),
             ("POSTGRES_HOST_AUTH_METHOD", "scram-sha-256"),

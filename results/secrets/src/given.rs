@@ -77,6 +77,20 @@ pub fn add_arguments(words: &[String]) {
     Registry::update(|it| it.add_literals(literal::in_arguments(words), None));
 }
 
+/// Takes the secrets of the parent process out of the environment, which servers and clients inherit.
+///
+/// *Requires* that the process has a single thread.
+#[expect(unsafe_code, reason = "env::remove_var")]
+pub fn take_inherited() {
+    if std::env::var_os(VARIABLE).is_some() {
+        drop(Registry::current());
+        let threads = std::fs::read_dir("/proc/self/task").map_or(1, Iterator::count);
+        assert_eq!(threads, 1, "the environment must not change while other threads may read it");
+        // SAFETY: no other thread exists.
+        unsafe { std::env::remove_var(VARIABLE) };
+    }
+}
+
 /// Returns the variable with which another process of schism knows the secrets of this one's suites and arguments.
 pub fn for_child() -> Option<(String, String)> {
     let registry = Registry::current();

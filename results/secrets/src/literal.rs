@@ -76,7 +76,8 @@ fn visit(label: &str, value: &Value, found: &mut Vec<Literal>) {
             let mut option = "";
             for item in items {
                 visit(option, item, found);
-                option = item.as_str().filter(|it| is_option(it)).unwrap_or_default();
+                option =
+                    item.as_str().filter(|it| is_option(it) || is_keyword(it)).unwrap_or_default();
             }
         }
         Value::Mapping(entries) => {
@@ -103,14 +104,26 @@ fn search(label: &str, text: &str, found: &mut Vec<Literal>) {
 }
 
 fn is_option(word: &str) -> bool {
-    word.starts_with("--") && !word.contains(['=', ' '])
+    word.starts_with('-') && word.len() > 2 && word.bytes().all(|it| !b"= ".contains(&it))
+}
+
+/// Whether `word` precedes a secret wherever it stands, as in `CREATE USER app PASSWORD 'X'` or `<password>X`.
+fn is_keyword(word: &str) -> bool {
+    ["password", "requirepass", "masterauth", "bearer"]
+        .iter()
+        .any(|it| word.eq_ignore_ascii_case(it))
 }
 
 /// Returns the settings of one line of a script or a configuration file: `--password X`, `password = "X"`,
 /// `requirepass X` and `PASSWORD=X`.
 fn settings(line: &str) -> Vec<(&str, &str)> {
-    let words: Vec<_> = line.split_whitespace().collect();
-    let options = words.array_windows().filter(|[option, _]| is_option(option));
+    let line = line.split_once(" #").map_or(line, |(code, _)| code);
+    let is_separator = |it: char| it.is_whitespace() || line.contains("</") && "<>".contains(it);
+    let words: Vec<_> = line.split(is_separator).filter(|it| !it.is_empty()).collect();
+    // A keyword in a sentence is followed by a plain word.
+    let options = words.array_windows().filter(|[option, value]| {
+        is_option(option) || is_keyword(option) && !value.chars().all(char::is_alphabetic)
+    });
     let mut settings: Vec<_> = options.map(|[option, value]| (*option, *value)).collect();
     match words[..] {
         [name, "=", value] | [name, value] => settings.push((name.trim_matches(['"', ':']), value)),
@@ -131,9 +144,12 @@ fn settings(line: &str) -> Vec<(&str, &str)> {
 
 /// Whether `value` is neither trivial nor stands for something else.
 fn is_literal(value: &str) -> bool {
-    let is_computed = value.starts_with(['$', '`', '"', '\''])
+    // A hash such as `$2b$…` is no variable.
+    let is_variable = value.strip_prefix('$').is_some_and(|it| !it.starts_with(char::is_numeric));
+    let is_computed = is_variable
+        || value.starts_with(['`', '"', '\''])
         || ["{{", "{%", "${", "$("].iter().any(|it| value.contains(it));
-    !is_computed && !is_option(value) && !is_trivial(value) && !is_path(value)
+    !is_computed && !value.starts_with("--") && !is_trivial(value) && !is_path(value)
 }
 
 fn is_path(value: &str) -> bool {
@@ -182,6 +198,12 @@ mod tests {
             ("DATABASE_URL: 'postgres://app:made-up-1@{{ip}}/shop'", "DATABASE_URL_SECRET"),
             ("start: [server, --api-token, made-up-1]", "api_token"),
             ("start: [server, --password=made-up-1]", "password"),
+            ("start: [server, -password, made-up-1]", "password"),
+            ("setup: [redis-cli, config, set, requirepass, made-up-1]", "requirepass"),
+            (r#"setup: "CREATE USER app PASSWORD 'made-up-1'""#, "PASSWORD"),
+            ("a.xml: <user><password>made-up-1</password></user>", "password"),
+            ("a.conf: 'secret made-up-1 # rotated yearly'", "secret"),
+            ("header: 'Authorization: Bearer made-up-1'", "Bearer"),
             (
                 "start: [sh, -c, 'exec server --requirepass made-up-1 --port {{port}}']",
                 "requirepass",
@@ -197,6 +219,7 @@ mod tests {
     fn settings_paths_and_templates_are_no_secrets() {
         for document in [
             "POSTGRES_PASSWORD: postgres",
+            "fail-on-log: [password authentication failed]",
             "DB_PASSWORD: '{{password}}'",
             "DB_PASSWORD: ${secret.DB_PASSWORD}",
             "start: [server, --tls-key, certs/server.pem, --ssl-key=/etc/tls/server]",

@@ -21,11 +21,23 @@ impl Screen {
     pub fn new(run: &Path) -> io::Result<Screen> {
         let directory = working_directory(run).filter(|it| it.is_dir()).unwrap_or_default();
         secrets::add_env_file(&directory.join(".env"));
-        register_secrets(
-            &decoding::read_text(run.join("plan.yaml")).unwrap_or_default(),
-            &directory,
-        );
-        Ok(Screen { run: run.to_owned(), inventory: Inventory::load(run)? })
+        let plan = decoding::read_text(run.join("plan.yaml")).unwrap_or_default();
+        let missing = register_secrets(&plan, &directory);
+        let mut inventory = Inventory::load(run)?;
+        // A run that was killed has masked nothing.
+        if !["summary.json", "bench.json"].iter().any(|it| run.join(it).exists()) {
+            inventory.unsealed_token = inventory.unsealed_token.or(missing);
+        }
+        Ok(Screen { run: run.to_owned(), inventory })
+    }
+
+    /// Returns the name of a secret that `path` held when the run ended, and that is no longer known.
+    pub fn forgotten_secret_in(&self, path: &Path) -> io::Result<Option<&str>> {
+        let recorded = self.inventory.secrets.get(path.strip_prefix(&self.run).unwrap_or(path));
+        Ok(match recorded {
+            Some(name) if search(path)?.is_none() => Some(name),
+            _ => None,
+        })
     }
 
     /// Returns the name of a secret in a file or a directory.
@@ -55,10 +67,10 @@ impl Screen {
     }
 }
 
-fn register_secrets(plan: &str, directory: &Path) {
-    for reference in secrets::references(plan) {
-        reference.resolve(directory);
-    }
+/// Returns the name of a secret of `plan` that was not found.
+fn register_secrets(plan: &str, directory: &Path) -> Option<String> {
+    let mut references = secrets::references(plan);
+    references.retain(|it| it.resolve(directory).is_none());
     let plan: Value = yaml::parse(plan).unwrap_or_default();
     secrets::add_public_name(plan["suite"]["suite"].as_str().unwrap_or_default());
     let project = &plan["suite"]["cluster"]["target"]["compose"]["resolved"];
@@ -73,6 +85,7 @@ fn register_secrets(plan: &str, directory: &Path) {
             secrets::Reference { name: name.to_owned(), file: None }.resolve(directory);
         }
     }
+    references.pop().map(|it| it.name)
 }
 
 fn search(path: &Path) -> io::Result<Option<String>> {

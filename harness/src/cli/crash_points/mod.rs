@@ -212,6 +212,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
     match suite_text(name) {
         Ok(text) if Commands::is_in(&text) => {
+            crate::plan::references::register(Some(name), &text);
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
             known_failures::validate_without_server(&commands.known_failures)

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
-use crash::SavedState;
+use crash::{SavedState, SubjectSpec};
 use results::{Bundle, RunDirectory};
 use tempfile::TempDir;
 use vm::Recording;
@@ -46,7 +46,11 @@ impl Reproduction {
     fn open_directory(path: &Path) -> Result<Reproduction> {
         let run = RunDirectory::open(Bundle::recorded_in(path).as_deref().unwrap_or(path))?;
         let kind = if SavedState::is_in(run.path()) {
-            Kind::CrashState(Some(Box::new(SavedState::read(run.path())?)))
+            let state = SavedState::read(run.path())?;
+            if let SubjectSpec::Commands(commands, _) = &state.subject {
+                secrets::add_document(&serde_yaml::to_value(commands)?);
+            }
+            Kind::CrashState(Some(Box::new(state)))
         } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
             Kind::CrashState(None)
         } else if Recording::is_in(run.path()) {

@@ -323,3 +323,20 @@ fn a_crash_state_with_a_secret_is_withheld_whole_and_still_replays() {
     here.schism("replay results/crash-points/cause-1", 1);
     assert_has(&here.schism("bundle results/crash-points/cause-1", 254).err, "--include-secrets");
 }
+
+#[test]
+#[ignore = "slow tier"]
+fn a_secret_in_the_file_of_a_crash_test_is_in_no_result() {
+    require::namespaces();
+    require::fuse();
+    let here = prepare(json!({
+        "setup": ": > log",
+        "workload": APPEND.replace("sync log; ", ""),
+        "check": format!("echo --password madeup-1 >&2\n{HAS_ALL}"),
+    }));
+    let search = "crash-points test.yaml --depth 1 --results results --no-call-stacks";
+    assert!(!here.schism(search, 1).both().contains("madeup"));
+    expect(here.program("grep").args(["-rl", "madeup", "results"]), 1);
+    assert!(!here.schism("replay results/crash-points/cause-1", 1).both().contains("madeup"));
+    assert_has(&here.schism("bundle results/crash-points/cause-1", 254).err, "--include-secrets");
+}

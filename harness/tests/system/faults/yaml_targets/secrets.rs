@@ -48,6 +48,7 @@ fn a_history_with_a_secret_is_uploaded_and_packed_only_on_request() {
     let private = here.path("runs/withheld").join(&here.list("runs/withheld")[0]);
     assert_eq!(private.metadata().unwrap().permissions().mode() & 0o777, 0o700);
     here.schism("check results/test/seed-1", 1);
+    assert_has(&here.schism("report results/test/seed-1", 254).err, "holds the secret TOKEN");
     assert_has(&here.schism("bundle results/test/seed-1 --out a", 0).err, "--include-secrets");
     expect(here.program("tar").args(["xf", "a"]), 0);
     assert_eq!(files_with_secret(&here, "test-1"), "");
@@ -59,7 +60,7 @@ fn a_history_with_a_secret_is_uploaded_and_packed_only_on_request() {
 /// Returns a workspace whose run is invalid exactly if its server gets the secret, and only as `DB_PASSWORD`.
 fn with_password(value: &str, variables: serde_json::Value) -> Workspace {
     require::target(&["python3", "tar"]);
-    let mut suite = suite(1, "echo got $DB_PASSWORD ${password:-alone}", "");
+    let mut suite = suite(1, "echo got $DB_PASSWORD ${password:-${SCHISM_SECRETS:-alone}}", "");
     suite["variables"] = variables;
     suite["cluster"]["target"]["environment"] = json!({ "DB_PASSWORD": value });
     suite["cluster"]["target"]["fail-on-log"] = json!(["got m.deup-1 alone"]);
@@ -107,4 +108,13 @@ fn a_secret_of_the_command_line_is_in_no_result_and_is_repeated_as_a_reference()
         here.write(".env", &format!("{name}=madeup-1"));
         here.schism(&repeat, 1);
     }
+}
+
+#[test]
+fn the_logs_of_a_killed_run_are_withheld_if_its_secret_is_no_longer_known() {
+    let here = Workspace::empty();
+    here.write("results/test/seed-1/plan.yaml", "password: ${secret.made_up_password}\n");
+    here.write("results/test/seed-1/nodes/n1/node.log", "login madeup-1\n");
+    assert_has(&here.schism("withhold results", 0).err, "made_up_password");
+    assert_eq!(files_with_secret(&here, "results"), "");
 }
