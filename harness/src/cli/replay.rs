@@ -177,6 +177,7 @@ fn replay_many(
             say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
         }
         say(&format_counts(&outcomes, before))?;
+        reporter.waivers_used().iter().try_for_each(|it| say(it))?;
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
             say(style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end())?;

@@ -117,7 +117,7 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let healthy = if arguments.healthy { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
-    let suite = shell_word(source) + &arguments.variables.words();
+    let suite = shell_word(source) + &arguments.variables.words() + &arguments.waive.words();
     let repeat = format!(
         "{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{network_mode}{judged}"
     );

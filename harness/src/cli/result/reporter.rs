@@ -188,6 +188,13 @@ impl Reporter {
         Some(status)
     }
 
+    /// Returns a line for each waiver that a case has used.
+    pub(crate) fn waivers_used(&self) -> Vec<String> {
+        let mut all = Scope::default();
+        self.recorder.call.runs.iter().for_each(|it| all.merge(&it.scope));
+        results::gaps::waived(&all.waived)
+    }
+
     /// Writes and prints the result of work that has `ended` like this.
     pub(super) fn finish(mut self, ended: Result<u8, Failure>) -> Result<u8, Failure> {
         self.record_ending(&ended);

@@ -14,6 +14,18 @@ pub(crate) struct WaiveOption {
     pub(crate) waivers: Vec<Waiver>,
 }
 
+impl WaiveOption {
+    /// Returns the options for the command that repeats a run, each after a space.
+    pub(crate) fn words(&self) -> String {
+        let option = |Waiver { gap, nodes, reason, .. }: &Waiver| {
+            let nodes =
+                if nodes.is_empty() { String::new() } else { format!("@{}", nodes.join(",")) };
+            format!(" --waive {}", results::shell_word(format!("{gap}{nodes}={reason}")))
+        };
+        self.waivers.iter().map(option).collect()
+    }
+}
+
 /// Refuses a command whose `gaps` are known before it runs, unless `waivers` accept them.
 pub(crate) fn refuse_known_gaps(
     gaps: impl IntoIterator<Item = Undecided>,

@@ -18,7 +18,8 @@ pub(super) fn check(record: &Record, report: &mut Report) {
     for call in record.calls.iter().filter(|it| is_whole_job(it)) {
         failures.extend(missing(call.runs.iter()));
     }
-    let is_decided = report.shard.is_none() && report.conclusion == Conclusion::Valid;
+    let is_decided = report.shard.is_none()
+        && matches!(report.conclusion, Conclusion::Valid | Conclusion::Passed);
     for (subject, failure) in failures {
         if is_decided {
             report.conclusion = Conclusion::Invalid;
