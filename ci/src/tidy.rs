@@ -219,7 +219,10 @@ fn unused(krate: &str, manifest: &str, text: &str) -> Vec<String> {
 
 /// Returns whether `text` uses the crate `name`, as opposed to one whose name only ends with it.
 fn names_crate(text: &str, name: &str) -> bool {
-    if text.contains(&format!("extern crate {name};")) {
+    if [format!("extern crate {name};"), format!("use {name} as _;")]
+        .iter()
+        .any(|it| text.contains(it))
+    {
         return true;
     }
     let path = format!("{name}::");

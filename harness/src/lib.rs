@@ -27,3 +27,6 @@ mod trials;
 
 #[doc(hidden)]
 pub use trials::compare::Ratio;
+
+// Declared only for its features; see the manifest of the workspace.
+use once_cell as _;

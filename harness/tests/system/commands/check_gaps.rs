@@ -25,7 +25,7 @@ fn every_report_of_an_unknown_history_has_the_remedy_and_then_the_waiver() {
             .to_vec();
     texts.extend(["out/junit.xml", "out/report.md"].map(|it| here.read(it)));
     for text in texts {
-        let (_, rest) = text.split_once("Record reads too.").unwrap_or_else(|| panic!("{text}"));
+        let (_, rest) = text.split_once("after the updates.").unwrap_or_else(|| panic!("{text}"));
         assert_has(rest, "no-reads=WHY");
     }
 }

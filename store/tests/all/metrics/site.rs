@@ -46,6 +46,7 @@ members:
   - {{ node: n1, client: '{at}:7001', peer: '{at}:8001' }}
   - {{ node: n2, client: '{at}:7002', peer: '{at}:8002' }}
 metrics: '{at}:9001'
+default: {{ policy: lww, n: 1, r: 1, w: 1 }}
 keyspaces:
   l: {{ policy: lww, n: 2, r: 1, w: 1 }}
   r: {{ policy: register, n: 2, r: 2, w: 2 }}
