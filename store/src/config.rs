@@ -51,6 +51,7 @@ use serde::{Deserialize, Serialize};
 /// The configuration of a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys of a file")]
 pub struct Config {
     /// The name of the cluster; a node of another cluster is refused in the handshake.
     pub cluster: String,

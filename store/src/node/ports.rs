@@ -102,7 +102,7 @@ mod tests {
         let member = format!("{{ node: n, client: '{client}:1', peer: '{peer}:2' }}");
         let text = format!("cluster: c\nnode: n\ndata: d\nmembers: [{member}]\n{lines}");
         let resolved = Addresses::resolve(&serde_yaml::from_str(&text).unwrap()).await;
-        let error = resolved.err().map(|it| it.to_string()).unwrap_or_default();
+        let error = resolved.err().map_or_default(|it| it.to_string());
         ["client", "peer"]
             .into_iter()
             .filter(|it| error.contains(&format!("the {it} port")))

@@ -9,6 +9,7 @@ use checker::pbs::PartialQuorum;
 use checker::{Amount, BankSetup, Budget, History, Property, Terms, Value};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use itertools::Itertools as _;
 
 use super::JudgeArguments;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
@@ -227,6 +228,10 @@ impl CheckArguments {
         for (option, path) in beside {
             let is_alone = path.is_none() || self.histories.len() == 1;
             anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
+        }
+        let files = beside.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
+        if let Some(file) = files.flat_map(std::path::absolute).duplicates().next() {
+            anyhow::bail!("two options name {}; give each a file of its own", file.display());
         }
         if self.snapshot.directory().is_some() {
             let is_plain = !self.result.json && beside.iter().all(|it| it.1.is_none());

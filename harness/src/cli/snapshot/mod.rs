@@ -26,7 +26,7 @@ const HEADING: &str = "Snapshot";
 pub(crate) struct SnapshotOptions {
     /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
     #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
-    file: Option<PathBuf>,
+    pub(super) file: Option<PathBuf>,
     /// Accept the findings, and write them there
     #[arg(long, requires = "snapshot", help_heading = HEADING)]
     update_snapshot: bool,

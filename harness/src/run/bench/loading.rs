@@ -51,7 +51,7 @@ impl Demand for Loading<'_> {
         match response {
             Response::Done => self.last_stored = now,
             Response::Missing | Response::Mismatch => {
-                "a write was answered with nil".clone_into(&mut self.last_error)
+                "a write was answered with nil".clone_into(&mut self.last_error);
             }
             Response::Failed(error) => self.last_error = error,
         }

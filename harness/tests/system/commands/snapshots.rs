@@ -43,6 +43,8 @@ fn an_update_overwrites_nothing_but_a_snapshot() {
         "not a snapshot",
     );
     assert_eq!(here.read("h.edn"), STALE);
+    let both = here.schism("check h.edn --export out --snapshot ./out --update-snapshot", 254);
+    assert_has(&both.err, "two options name");
 }
 
 #[test]

@@ -54,7 +54,7 @@ async fn a_counter_survives_growth_from_one_node_to_three() {
         for node in [2, 3] {
             if converts_first {
                 fleet.reconfigure_one(node, |config| {
-                    config.default.get_or_insert_default().policy = Policy::Consensus
+                    config.default.get_or_insert_default().policy = Policy::Consensus;
                 });
             }
             fleet.begin(node).await;
@@ -218,7 +218,7 @@ async fn a_recovery_refuses_to_change_the_causality_of_replicated_siblings() {
     let mut fleet = with_stale_replica("siblings", "SET k old -> OK", "DEL k -> 1").await;
     fleet
         .restart(&[], |config| {
-            config.default.get_or_insert_default().causality = Causality::ServerVector
+            config.default.get_or_insert_default().causality = Causality::ServerVector;
         })
         .await;
     eventually("the refusal", async || match recover_directory(fleet.config(1), true).await {

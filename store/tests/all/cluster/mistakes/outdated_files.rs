@@ -240,7 +240,7 @@ async fn survivors_with_equal_files_recover_whichever_files_they_last_started_wi
     let keys = fill(&fleet, "k").await;
     fleet.stop(1).await;
     fleet.reconfigure_one(1, |config| {
-        config.default.get_or_insert_default().policy = store::Policy::Register
+        config.default.get_or_insert_default().policy = store::Policy::Register;
     });
     fleet.begin(1).await;
     fleet
