@@ -80,6 +80,7 @@ fn etcd_is_valid_when_it_reaches_its_quota() {
     // With long keys a few writes reach the quota.
     suite["workloads"][0]["workload"]["set"] = json!({ "keyspace": "k".repeat(1000) });
     suite["waive"] = json!([{ "gap": "low-load", "reason": "a full etcd refuses writes" }]);
+    suite["expect-recovery"] = json!(false);
     let run = assert_valid(&suite);
     assert_has(&run.read("runs/control/latest/history.jsonl"), "database space exceeded");
 }

@@ -63,10 +63,6 @@ fn a_crash_fails_the_session_unless_it_is_known() {
     assert_has(&output, "SIGSEGV");
     workspace.list_suggested_failures("one.yaml", &output);
     assert_has(&up(&workspace, "one.yaml", script, 0), "Known failure");
-    let required = "known-failures: [{ anomaly: node crash, reason: a bug, required: true }]\n";
-    let suite = workspace.read("one.yaml");
-    workspace
-        .write("one.yaml", &[suite.split("known-failures").next().unwrap(), required].concat());
     assert_has(&up(&workspace, "one.yaml", "true", 1), "did not occur");
 }
 
