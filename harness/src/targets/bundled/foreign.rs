@@ -116,6 +116,8 @@ pub(super) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
 
 fn new_cluster(mut config: Config) -> Config {
     config.is_new_cluster = true;
+    // It listens in the network of the run, like the members.
+    config.insecure = true;
     config.sync = store::Sync::Never;
     config
 }
