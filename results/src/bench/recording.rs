@@ -61,6 +61,9 @@ pub struct NodeShare {
     pub connections: u32,
     /// Successful operations, by [`Period`]. Without faults and a spike, all are in the first.
     pub answered: [u64; 3],
+    /// What it and all nodes had answered after the faults, when its last request from a fault ended. Until then,
+    /// such requests may have occupied its connections.
+    pub answered_while_held: [u64; 2],
     /// Whether it took no connection or answered nothing for a while, before any fault.
     pub was_unreachable: bool,
 }

@@ -171,8 +171,9 @@ pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<S
 
 /// Describes what `node` has answered in a period, if that is below the `least` part of its share.
 fn shortfall(nodes: &[NodeShare], node: &NodeShare, period: Period, least: f64) -> Option<String> {
-    let answered = node.answered[period as usize];
-    let all: u64 = nodes.iter().map(|it| it.answered[period as usize]).sum();
+    let held = if period == Period::After { node.answered_while_held } else { [0; 2] };
+    let answered = node.answered[period as usize] - held[0];
+    let all = nodes.iter().map(|it| it.answered[period as usize]).sum::<u64>() - held[1];
     let connections: u32 = nodes.iter().map(|it| it.connections).sum();
     let share = all as f64 * f64::from(node.connections) / f64::from(connections);
     (share >= OPERATIONS_MIN && (answered as f64) < share * least)

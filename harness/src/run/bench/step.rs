@@ -160,11 +160,22 @@ impl<'s> Measurement<'s> {
             has_effect;
     }
 
+    /// Notes that a request of `period` has freed a connection to `node`.
+    #[inline]
+    fn note_release(&mut self, node: usize, period: Period) {
+        if period == Period::During && !self.session.benchmark.suite.faults.is_empty() {
+            let nodes = &mut self.recording.nodes;
+            let after = |it: &NodeShare| it.answered[Period::After as usize];
+            nodes[node].answered_while_held = [after(&nodes[node]), nodes.iter().map(after).sum()];
+        }
+    }
+
     fn count_failure(&mut self, flight: InFlight, error: &str, now: Instant) {
         self.operations.complete(flight.operation, false);
         self.note_effect(flight, false);
         if flight.due >= self.measured.start {
-            self.add_to_period(flight.due, Outcome::Unsuccessful, now);
+            let period = self.add_to_period(flight.due, Outcome::Unsuccessful, now);
+            self.note_release(flight.node, period);
             self.recording.troubles.failed += 1;
             self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
         }
@@ -228,6 +239,7 @@ impl Demand for Measurement<'_> {
         self.last_answers[flight.node] = (now, self.recording.completed);
         let latency = now - flight.due;
         let period = self.add_to_period(flight.due, Outcome::Answered(latency), now);
+        self.note_release(flight.node, period);
         self.queue.record(flight.operation.kind, flight.due - self.measured.start, latency);
         let Recording { nodes, intervals, service_times, undelayed, .. } = &mut self.recording;
         let delay = self.delays.since(flight.due, now);

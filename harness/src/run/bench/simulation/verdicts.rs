@@ -150,6 +150,22 @@ async fn a_node_that_the_other_one_stands_in_for_makes_the_verdict_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_is_not_underused_while_requests_that_a_fault_dropped_hold_its_connections() {
+    let file = file_with("duration: 6s, timeout: 4s", "faults: [pause: { at: 2s, lasting: 1s }]");
+    let with = |held_ms: u32, later_ms: u32| {
+        let reply_time = |flight: InFlight, sent_ms| match (flight.node, sent_ms) {
+            (1, 3000..4000) => sent_ms + held_ms,
+            (1, 4000..) => sent_ms + later_ms,
+            _ => sent_ms + 1,
+        };
+        let fault_ms = Some(3000..4000);
+        rule(&file, Conditions { fault_ms, reply_time: &reply_time, ..Conditions::PERFECT })
+    };
+    assert_eq!(with(3900, 1), (Verdict::Valid, vec![]));
+    assert_eq!(with(500, 2000), (Verdict::Unknown, vec![Reason::UnderusedNode]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn thresholds_apply_to_their_periods_and_to_the_recovery() {
     let verdict = |thresholds: &str| {
         let file = file_with(
