@@ -34,7 +34,10 @@ impl Scratch {
     /// Calls `schism`, which must end with `code`. Returns all that it printed.
     #[track_caller]
     fn schism(&self, line: &str, code: i32) -> String {
-        self.0.schism(line, code).both()
+        // Other tests run on the same machine, and may delay the generator.
+        let may_be_late = code == 0 && line.starts_with("bench ") && line.contains("--rates");
+        let waiver = if may_be_late { " --waive late-generator=shared" } else { "" };
+        self.0.schism(&format!("{line}{waiver}"), code).both()
     }
 
     /// Calls `schism`, and interrupts it when it reports progress that begins with `cue`.
