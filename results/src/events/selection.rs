@@ -146,9 +146,7 @@ impl RunEvents<'_> {
                 operations.iter().map(|(_, it)| it.ended.unwrap_or(it.began)).max().unwrap_or(0);
             window = Some(Window { from: first.began.cast_signed(), to: last.cast_signed() });
         }
-        let Window { from, to } = window.unwrap_or(Window::ALL);
-
-        (Window { from: filter.from.unwrap_or(from), to: filter.to.unwrap_or(to) }, operations)
+        (filter.limit(window.unwrap_or(Window::ALL)), operations)
     }
 
     /// Returns all events of `window` by time. Logs are read as the result is consumed.
@@ -158,11 +156,16 @@ impl RunEvents<'_> {
         window: Window,
         operations: &[(&str, &Operation)],
     ) -> impl Iterator<Item = Event> {
-        let mut events = self.changes.clone();
+        let (mut events, mut explaining) = (self.changes.clone(), Vec::new());
         for (name, operation) in operations {
-            add_operation(&mut events, name, operation, self.request_trace(operation));
+            let events = if name.is_empty() { &mut events } else { &mut explaining };
+            add_operation(events, name, operation, self.request_trace(operation));
         }
-        events.retain(|it| window.contains(it.time) && filter.has_node(&it.node));
+        events.retain(|it| window.contains(it.time));
+        // An indeterminate update may end long after the counterexample, and only its end tells why.
+        let asked = filter.limit(Window::ALL);
+        events.extend(explaining.into_iter().filter(|it| asked.contains(it.time)));
+        events.retain(|it| filter.has_node(&it.node));
         let of_store = self.store_events().iter().filter(|it| filter.selects(it, window));
         events.extend(of_store.map(Event::from));
         sort(&mut events);
@@ -176,6 +179,11 @@ impl RunEvents<'_> {
 }
 
 impl Filter {
+    /// Returns `window` with the ends that the user has given.
+    fn limit(&self, window: Window) -> Window {
+        Window { from: self.from.unwrap_or(window.from), to: self.to.unwrap_or(window.to) }
+    }
+
     /// Whether to show an event of the store. Counts of omitted events may concern any key.
     fn selects(&self, event: &StoreEvent, mut window: Window) -> bool {
         // A key may be repaired long after its last operation.

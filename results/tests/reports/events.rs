@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use checker::{Anomaly, Finding, History};
+use checker::{Anomaly, Checker as _, Finding, History, Operation, StaleReads};
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
 use serde_json::{Value, json};
@@ -93,6 +93,31 @@ fn a_line_has_the_time_at_which_it_was_complete() {
     0.151 n1  > process 2 ends: register:7 write 41 → ok
     0.160 n1  * is resumed
     ");
+}
+
+#[test]
+fn a_counterexample_shows_the_end_of_an_update_that_was_abandoned_long_after_it() {
+    let line = |(millis, process, kind, f, value): (u64, u8, &str, &str, Value)| {
+        let error = (kind == "info").then_some(Operation::ABANDONED);
+        let time = millis * 1_000_000;
+        json!({ "time": time, "process": process, "type": kind, "f": f, "key": "k:1", "value": value, "node": "n1", "error": error })
+            .to_string()
+    };
+    let lines = [
+        (1, 0, "invoke", "write", json!(1)),
+        (2, 0, "ok", "write", json!(1)),
+        (3, 1, "invoke", "write", json!(2)),
+        (4, 0, "invoke", "read", Value::Null),
+        (5, 0, "ok", "read", Value::Null),
+        (5000, 1, "info", "write", json!(2)),
+    ];
+    let history = History::parse(lines.map(line).join("\n").as_bytes()).unwrap();
+    let mut filter = Filter::default();
+    filter.counterexample = StaleReads::new("k").check(&history).anomalies.pop();
+    let recorded = Recorded { history, ..Recorded::new(&[]) };
+    assert!(recorded.print(&filter, OutputFormat::Text).contains("write 2 → abandoned"));
+    filter.to = Some(1_000_000_000);
+    assert!(!recorded.print(&filter, OutputFormat::Text).contains("abandoned"));
 }
 
 #[test]
