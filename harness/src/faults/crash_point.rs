@@ -52,7 +52,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(crate) operations: Vec<FileOperation>,
         /// A pattern with `*`, `**` and `?` that matches the end of a path in the data directory, such as
-        /// `wal/*.log`; default: any file.
+        /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub(crate) files: String,
         /// Which matching operation since the fault began; default: random, up to 16.

@@ -16,7 +16,7 @@ fault_options! {
     /// Parameters of file corruption that a node keeps.
     pub struct FileCorruptionSpec {
         /// A pattern with `*`, `**` and `?` that matches the end of a path in the data directory, such as
-        /// `wal/*.log`; default: any file.
+        /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         files: String,
         /// With old-copy the node runs until the fault ends, and the file returns to its state at the beginning;

@@ -81,10 +81,24 @@ pub struct Breakpoint {
     pub hold: Duration,
 }
 
-/// Translates a pattern for the last components of a path. An empty one matches every path.
+/// Translates a pattern for the last components of a path, or for all of them after a leading `/`. An empty one
+/// matches every path.
 pub(crate) fn glob(pattern: &str) -> io::Result<Regex> {
+    let (start, pattern) = pattern.strip_prefix('/').map_or(("(^|/)", pattern), |it| ("^/?", it));
     let escaped = regex_lite::escape(if pattern.is_empty() { "*" } else { pattern });
     let wildcards = [(r"\*\*/", "(.*/)?"), (r"\*\*", ".*"), (r"\*", "[^/]*"), (r"\?", "[^/]")];
     let regex = wildcards.iter().fold(escaped, |text, (from, to)| text.replace(from, to));
-    Regex::new(&format!("(^|/){regex}$")).map_err(io::Error::other)
+    Regex::new(&format!("{start}{regex}$")).map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leading_slash_excludes_subdirectories() {
+        let matches =
+            |pattern| ["table-1", "old/table-1"].map(|it| glob(pattern).unwrap().is_match(it));
+        assert_eq!([matches("table*"), matches("/table*")], [[true, true], [true, false]]);
+    }
 }
