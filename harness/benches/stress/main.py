@@ -8,9 +8,7 @@ cgroup v1. `upgrade` goes from the last program to each of them.
 
 import argparse
 import itertools
-import re
 import resource
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,18 +17,13 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from nodes import QUORUM, Client, Cluster, Refused, info, load, wait_for
+from corruption import corrupt_block, scrub
+from nodes import QUORUM, Client, Cluster, Refused, info, load, wait_for, wire_bytes
 from overload import overload_cpu, overload_disk, overload_links
 
 
 def peak_mib(cluster: Cluster, node: int) -> int:
     return cluster.counter(node, "status", "VmHWM") >> 10
-
-
-def empty(cluster: Cluster) -> None:
-    cluster.kill(*cluster.processes)
-    for node in cluster.nodes:
-        shutil.rmtree(cluster.home / f"n{node}")
 
 
 def outage(cluster: Cluster) -> str:
@@ -42,7 +35,7 @@ def outage(cluster: Cluster) -> str:
 
     cluster.found(3)
     usual = write()
-    empty(cluster)
+    cluster.empty()
     cluster.found(3)
     cluster.stop(3)
     write()
@@ -93,7 +86,7 @@ def start(cluster: Cluster) -> str:
         cluster.start(1)
         wait_for(lambda: Client(1)("GET", "key1"))
         read = cluster.counter(1, "io", "rchar")
-        empty(cluster)
+        cluster.empty()
         return f"{read / 1e6:.1f}"
 
     ends = {"stop": cluster.stop, "kill": cluster.kill}
@@ -102,9 +95,6 @@ def start(cluster: Cluster) -> str:
 
 
 def repair(cluster: Cluster) -> str:
-    def wire_bytes() -> int:
-        return int(re.findall(r"lo:\s*(\d+)", Path("/proc/net/dev").read_text())[0])
-
     def sent(hint_bytes: int, has_old_values: bool) -> str:
         cluster.found(3, f"{QUORUM}limits: {{hint-bytes: {hint_bytes}}}\n")
         if has_old_values:
@@ -114,7 +104,7 @@ def repair(cluster: Cluster) -> str:
         before = wire_bytes()
         cluster.start(3)
         cluster.wait_until_equal()
-        empty(cluster)
+        cluster.empty()
         return f"{(wire_bytes() - before) / 1e6:.0f} MB"
 
     return (
@@ -170,7 +160,8 @@ def upgrade(cluster: Cluster, earlier: Path) -> str:
 
 
 def main() -> None:
-    functions = (overload_links, overload_cpu, overload_disk, outage, context, start, repair, placement)
+    overloads = (overload_links, overload_cpu, overload_disk)
+    functions = (*overloads, outage, context, start, repair, corrupt_block, scrub, placement)
     scenarios: dict[str, Callable[[Cluster], str]] = {function.__name__: function for function in functions}
     scenarios["upgrade"] = lambda cluster: upgrade(cluster, arguments.programs[-1])
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)

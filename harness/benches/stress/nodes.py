@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import socket
 import subprocess
 import time
@@ -66,6 +67,10 @@ def info(node: int, field: str) -> int:
     return int(re.findall(rf"^{field}:(\d+)", Client(node)("INFO").decode(), re.MULTILINE)[0])
 
 
+def wire_bytes() -> int:
+    return int(re.findall(r"lo:\s*(\d+)", Path("/proc/net/dev").read_text())[0])
+
+
 def load(node: int, keys: int, value_bytes: Callable[[int], int]) -> None:
     """Writes random values, which do not compress."""
     client = Client(node)
@@ -113,6 +118,11 @@ class Cluster:
         for node in nodes:
             self.processes[node].kill()
         self.stop(*nodes)
+
+    def empty(self) -> None:
+        self.kill(*self.processes)
+        for node in self.nodes:
+            shutil.rmtree(self.home / f"n{node}")
 
     def counter(self, node: int, file: str, name: str) -> int:
         text = Path(f"/proc/{self.processes[node].pid}/{file}").read_text()
