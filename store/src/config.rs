@@ -142,6 +142,14 @@ pub struct Limits {
     /// The memory for the requests and replies of all clients together, in bytes.
     #[serde(skip_serializing_if = "is_default_client_bytes")]
     pub client_bytes: usize,
+    /// The time in milliseconds within which the scrub finds corruption in any file; 0 turns it off.
+    #[serde(skip_serializing_if = "is_default_scrub_period")]
+    pub scrub_period_ms: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_default_scrub_period(period_ms: &u64) -> bool {
+    *period_ms == Limits::default().scrub_period_ms
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -168,6 +176,7 @@ impl Default for Limits {
             memtable_bytes: 64 << 20,
             gossip_every_ms: USUAL_GOSSIP_MS,
             client_bytes: 256 << 20,
+            scrub_period_ms: 24 * 60 * 60 * 1000,
         }
     }
 }

@@ -22,9 +22,9 @@
 //! - `KV.INSPECT key`: the key's placement, this node's copy and its hints, as YAML
 //! - `KV.ROOTS`: `[[name, root]…]`, the Merkle root of every replica set this node belongs to
 //!   (`keyspace/n1,n2,n3`)
-//! - `KV.REPAIR [node]`: compares this node's copies with those of `node`, or of every other
-//!   replica, and each side takes over what it lacks; returns `{node: {differing, received, sent,
-//!   sent_bytes, …}}`
+//! - `KV.REPAIR [node | ACCEPT-LOSS]`: compares this node's copies with those of `node`, or verifies
+//!   its files and compares with every other replica. Each side takes over what it lacks; returns
+//!   `{node: {differing, received, sent, sent_bytes, …}}`
 //! - `TIME`: `[seconds, microseconds]` since 1970, by the clock that stamps this node's `lww`
 //!   writes
 //! - `PING ECHO HELLO AUTH SELECT INFO DBSIZE CONFIG COMMAND CLIENT RESET QUIT`: as in Redis
@@ -50,8 +50,9 @@
 //!   too many are running
 //! - `UNAVAILABLE`: definite; no quorum, and nothing was written on any node
 //! - `CATCHINGUP`: appears only among the reasons of an `UNAVAILABLE`; that node started without
-//!   data, or became a replica of the key, and refuses reads of the key until it has compared its
-//!   data with the other replicas
+//!   data, became a replica of the key or lost it to corruption, and refuses reads of the key until
+//!   it has compared its data with the other replicas
+//! - `CORRUPT`: likewise; corruption has taken the key from that node, and too few replicas are intact
 //! - `UNCERTAIN`: **indefinite**; the write was sent and too few replicas acknowledged it: it may
 //!   have happened, or may still happen
 //! - `NOTREPLICA`: definite; this node is no primary of the key

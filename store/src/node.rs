@@ -16,6 +16,7 @@ mod backup;
 mod check;
 mod claim;
 mod conversion;
+mod corruption;
 mod directory;
 mod error;
 mod fail_stop;
@@ -34,12 +35,14 @@ mod ports;
 mod readiness;
 mod recovery;
 mod repair;
+mod repairer;
 mod seal;
 mod settings;
 mod tasks;
 mod warnings;
 
 pub use check::{ConfigError, check};
+pub use corruption::{lost_ranges, remove_corruption};
 pub use error::{EndError, StartError};
 pub use recovery::{Recovery, recover, recover_directory};
 pub use seal::SEAL_FILE;
@@ -70,6 +73,9 @@ use crate::storage::lsm::Lsm;
 const LATE: Duration = Duration::from_secs(3);
 /// How long background jobs may keep the directory locked after the engine has closed.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How often a start removes corruption and tries again. A disk that corrupts new files needs an operator.
+const REPAIRS_MAX: u32 = 3;
 
 /// A node that has started.
 pub struct Node {
@@ -106,7 +112,21 @@ impl Node {
         machine: Machine,
         config: Config,
     ) -> BoxFuture<'static, Result<Node, StartError>> {
-        Box::pin(Node::open_and_listen(machine, config))
+        Box::pin(async move {
+            let mut repairs = 0..REPAIRS_MAX;
+            loop {
+                match Node::open_and_listen(machine.clone(), config.clone()).await {
+                    Err(StartError::Data { path, source })
+                        if source.is_corruption() && repairs.next().is_some() =>
+                    {
+                        let disk = machine.disk.clone();
+                        let removed = corruption::prepare_next_start(&config, disk, source).await;
+                        removed.map_err(|source| StartError::Data { path, source })?;
+                    }
+                    result => return result,
+                }
+            }
+        })
     }
 
     async fn open_and_listen(machine: Machine, config: Config) -> Result<Node, StartError> {
@@ -158,6 +178,16 @@ impl Node {
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
         loops.spawn(summarizer.clone().run(stop.clone()));
         tasks::begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
+        let repairer = Arc::new(repairer::Repairer {
+            config: config.clone(),
+            disk: machine.disk.clone(),
+            coordinator: coordinator.clone(),
+            identity: anti_entropy.identity.clone(),
+            summarizer: summarizer.clone(),
+            maps: maps.clone(),
+            removed: std::sync::Mutex::default(),
+        });
+        loops.spawn(repairer.clone().run(serving));
         maps.await_former_cluster().await;
         let budget = Arc::new(server::Budget::new(config.limits.client_bytes));
         let figures = figures::Figures::new(
@@ -179,6 +209,7 @@ impl Node {
             coordinator: coordinates,
             backups: backup::Sessions::new(engine.clone()),
             anti_entropy,
+            repairer,
             info,
             requests,
             engine: engine.clone(),
@@ -283,6 +314,7 @@ impl Node {
         while loops.join_next().await.is_some() {}
         let must_reopen = match end {
             Some(End::Reopen(map)) => maps.prepare_reopening(*map).await.map(|()| true),
+            Some(End::Corrupt) => Ok(true),
             Some(End::Failed(why)) => Err(why),
             Some(End::Left) | None => Ok(false),
         };

@@ -8,9 +8,10 @@ pub mod lsm {
 
     pub use engine::{
         Bound, Bounds, CompactionFilter, CompletionHandler, Completions, Compression, DamagedRange,
-        Facts, Inspection, Keys, Leftover, Lsm, ManifestSummary, Options, Owner, Problem, Progress,
-        Range, SegmentFacts, SegmentSummary, Shape, Snapshot, Start, Statistics, TableShape,
-        TableSummary, Tally, Tree, Verification, inspect, verify,
+        Facts, Inspection, KeyRanges, Keys, Leftover, Losses, Lsm, ManifestSummary, Options, Owner,
+        Problem, Progress, Range, Rewrite, SegmentFacts, SegmentSummary, Shape, Snapshot, Start,
+        Statistics, TableShape, TableSummary, Tally, Tree, Verification, inspect, key_after,
+        set_aside, verify,
     };
     pub(crate) use engine::{Directory, salvage};
     #[doc(inline)]

@@ -66,5 +66,7 @@ fn title(mechanism: Mechanism) -> &'static str {
         Mechanism::ReadRepair => "read repairs",
         Mechanism::MerkleRepair => "Merkle repairs",
         Mechanism::Sibling => "new siblings",
+        Mechanism::CorruptionFound => "losses to corruption",
+        Mechanism::CorruptionRepaired => "losses repaired",
     }
 }

@@ -278,7 +278,7 @@ impl Tree {
         self.view.edit(|state| {
             let full = Frozen { memtable: state.active.clone(), next_log: number };
             let frozen = std::iter::once(full).chain(state.frozen.iter().cloned()).collect();
-            State { active, frozen, levels: state.levels.clone() }
+            State { active, frozen, ..state.clone() }
         });
         Ok(())
     }

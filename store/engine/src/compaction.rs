@@ -22,7 +22,7 @@ use super::cursor::Cursor;
 use super::levels::{LEVELS, Levels};
 use super::merge::Merge;
 use super::pace::Need;
-use super::picker::{Kind, Task, pick, rewrite};
+use super::picker::{Kind, Task, pick};
 use super::run::RunCursor;
 use super::table::{Access, Pieces, Table, TableWriter};
 use super::tree::Tree;
@@ -44,7 +44,7 @@ impl Tree {
             Kind::Merge => match self.merge(&levels, &task) {
                 Ok(()) => {}
                 // The damaged block is now in quarantine, so the next task leaves its table out.
-                Err(error) if self.shared.quarantine.held() != held => {
+                Err(error) if !self.shared.quarantine.held().is_subset(&held) => {
                     tracing::error!(%error, "a table is corrupt; it is excluded from compaction");
                 }
                 Err(error) => return Err(error),
@@ -77,10 +77,8 @@ impl Tree {
         held: &BTreeSet<u64>,
         since_load: Vec<u64>,
     ) -> Option<Task> {
-        let task = rewrite(levels, &self.shared.quarantine.released());
-        let held = || held.iter().copied().chain(since_load).collect();
-        let bulk_removals = self.bulk_removals.load(Relaxed);
-        task.or_else(|| pick(levels, &self.options.shape, &held(), bulk_removals))
+        let held = held.iter().copied().chain(since_load).collect();
+        pick(levels, &self.options.shape, &held, self.bulk_removals.load(Relaxed))
     }
 
     /// Moves tables to a deeper level where nothing overlaps them. Only the manifest changes.
@@ -109,7 +107,7 @@ impl Tree {
             begun: Vec::new(),
             done: Vec::new(),
         };
-        let written = outputs.write(sources(&inputs));
+        let written = outputs.write(sources(&inputs, Access::Merge));
         let Outputs { begun, done, .. } = outputs;
         if !matches!(written, Ok(Ok(()))) {
             for number in begun {
@@ -124,11 +122,7 @@ impl Tree {
         let bytes = done.iter().map(|table| table.facts().bytes).sum::<u64>();
         self.counters.merged_bytes.fetch_add(bytes, Relaxed);
         self.publish_merge(&task.edit(done))?;
-        for (_, table) in inputs {
-            table.cool();
-            self.discard(table.path());
-            self.shared.quarantine.forget_table(table.facts().number);
-        }
+        inputs.iter().for_each(|(_, table)| self.retire(table));
         Ok(())
     }
 
@@ -220,7 +214,7 @@ fn inputs(levels: &Levels<Arc<Table>>, task: &Task) -> Vec<(usize, Arc<Table>)> 
 }
 
 /// Merges the inputs, newest first: each table of level 0 is one source, and each deeper level is one.
-fn sources(inputs: &[(usize, Arc<Table>)]) -> Merge<'static> {
+pub(super) fn sources(inputs: &[(usize, Arc<Table>)], access: Access) -> Merge<'static> {
     let mut runs: Vec<(usize, Vec<Arc<Table>>)> = Vec::new();
     for (level, table) in inputs {
         match runs.last_mut() {
@@ -228,6 +222,6 @@ fn sources(inputs: &[(usize, Arc<Table>)]) -> Merge<'static> {
             _ => runs.push((*level, vec![table.clone()])),
         }
     }
-    let cursor = |(_, run)| Box::new(RunCursor::new(run, Access::Merge)) as Box<dyn Cursor + Send>;
+    let cursor = |(_, run)| Box::new(RunCursor::new(run, access)) as Box<dyn Cursor + Send>;
     Merge::new(runs.into_iter().map(cursor).collect())
 }

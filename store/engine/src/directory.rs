@@ -1,7 +1,7 @@
 //! The directory of an engine: its lock, its file names, and atomic replacement of files.
 //!
 //! ```text
-//! LOCK  MANIFEST  log-00000000000000000001  table-00000000000000000001  *.tmp (unfinished; removed at start)
+//! LOCK  MANIFEST  SCRUB  log-00000000000000000001  table-00000000000000000001  *.tmp (unfinished; removed at start)
 //! ```
 //!
 //! Files that must not be seen half-written are written under a temporary name, synced and renamed, and then
@@ -75,6 +75,13 @@ impl Directory {
         Directory { vfs, path: path.to_owned(), synced: Mutex::new(Ok(())), _lock: None }
     }
 
+    /// Opens the subdirectory `name`, and creates it if it is absent.
+    pub(super) fn create_child(&self, name: &str) -> Result<Directory, EngineError> {
+        let path = self.path.join(name);
+        self.vfs.create_directory(&path).map_err(EngineError::io("create", &path))?;
+        Ok(Directory::open_unlocked(self.vfs.clone(), &path))
+    }
+
     /// The file system that contains the directory.
     pub(super) fn vfs(&self) -> &Arc<dyn Vfs> {
         &self.vfs
@@ -91,6 +98,10 @@ impl Directory {
 
     pub(super) fn manifest(&self) -> PathBuf {
         self.path.join("MANIFEST")
+    }
+
+    pub(super) fn scrub_position(&self) -> PathBuf {
+        self.path.join("SCRUB")
     }
 
     pub(super) fn log(&self, number: u64) -> PathBuf {

@@ -65,7 +65,7 @@ impl Tree {
         &self,
         frozen: &Frozen,
     ) -> Result<Edit<Arc<super::table::Table>>, EngineError> {
-        let mut edit = Edit { removed: Vec::new(), added: Vec::new() };
+        let mut edit = Edit::NOTHING;
         if frozen.memtable.is_empty() {
             return Ok(edit);
         }

@@ -144,6 +144,14 @@ pub enum EngineError {
         /// What is wrong.
         message: String,
     },
+    /// A later release has written the manifest.
+    #[error("{} has version {version}, which only a newer release can read", .path.display())]
+    Newer {
+        /// The manifest.
+        path: std::path::PathBuf,
+        /// The version of its format.
+        version: u8,
+    },
     /// Another process has locked the directory.
     #[error("{} is in use by another process", .path.display())]
     InUse {

@@ -75,6 +75,11 @@ pub(super) struct Edit<T> {
     pub(super) added: Vec<(Place, T)>,
 }
 
+impl<T> Edit<T> {
+    /// The edit that changes no table.
+    pub(super) const NOTHING: Edit<T> = Edit { removed: Vec::new(), added: Vec::new() };
+}
+
 /// Why an arrangement of tables is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum InvalidLevels {

@@ -15,6 +15,7 @@
 //! | tables | `table/`, `filter`, `compression`, `cache`, `quarantine` | immutable sorted files |
 //! | decisions | `levels`, `picker`, `manifest`, `pressure`, `pace` | pure: live tables, picks, backpressure |
 //! | steps | [`Tree`]: `commit`, `flush`, `load`, `compaction`, `restore` | all operations, without threads |
+//! | corruption | `scrub`, [`Rewrite`], [`set_aside`] | finds it, removes it, and records the [`Losses`] |
 //! | reads | `state`, `view`, `run`, `merge`, `cursor`, [`Snapshot`] | the data as of one moment |
 //! | threads | [`Lsm`] | runs the steps |
 //! | diagnosis | [`inspect`], [`verify`], [`Statistics`] | contents of a directory, and counters of an engine |
@@ -43,20 +44,26 @@ mod levels;
 mod load;
 mod log;
 mod log_writer;
+mod losses;
 mod lsm;
 mod manifest;
 mod memtable;
 mod merge;
 mod metrics;
+mod migration;
 mod options;
 mod pace;
 mod picker;
 mod pressure;
+mod publish;
 mod quarantine;
 mod queue;
 mod restore;
+mod rewrite;
 mod run;
 pub mod salvage;
+mod scrub;
+mod set_aside;
 pub mod shield;
 mod snapshot;
 mod state;
@@ -75,11 +82,14 @@ pub use inspect::{
     Facts, Inspection, Keys, Leftover, ManifestSummary, Owner, Problem, Progress, SegmentFacts,
     SegmentSummary, Start, TableSummary, Tally, Verification, inspect, verify,
 };
+pub use losses::{KeyRanges, Losses, key_after};
 pub use lsm::Lsm;
 pub use options::Options;
 pub use picker::Shape;
 pub use pressure::{Bound, Bounds};
 pub use quarantine::DamagedRange;
+pub use rewrite::Rewrite;
+pub use set_aside::set_aside;
 pub use snapshot::{Range, Snapshot};
 pub use statistics::Statistics;
 pub use sync_mode::Sync;

@@ -24,8 +24,9 @@
 //! - A segment header and its name are durable before a record follows it. So only the last segment can lack
 //!   a header, and the headers of later segments are known even if their records are lost.
 //!
-//! Limits: damage to records that no later record calls synced looks like a tear. A clean end therefore
-//! appends an empty record that calls all earlier ones synced. A start after a failed fsync that has no space
+//! Limits: damage to records that no later record calls synced is cut off like a tear. Unless it is made of
+//! zeros, as a tear is, the [`Losses`](crate::Losses) record that. A clean end appends an empty record that
+//! calls all earlier ones synced. A start after a failed fsync that has no space
 //! for the rewrite can leave a hole, which passes for damage.
 //!
 //! Source: Mohan et al., "ARIES", TODS 1992, §3, for the log; Gray and Reuter, "Transaction Processing",
@@ -84,6 +85,22 @@ pub(super) fn inspect(
     let end = run.and_then(|()| End::of(&mut replay, directory, later));
     let (next_sequence, bytes) = (replay.sequence(), replay.offset());
     Ok(Inspection { first_sequence, next_sequence, bytes, end })
+}
+
+/// Checks that the first `bytes` of segment `number` hold all records before `next_sequence`. Reads them
+/// from the disk, and calls `read` with the size of each entry.
+pub(super) fn verify(
+    directory: &Directory,
+    number: u64,
+    (bytes, next_sequence): (u64, u64),
+    mut read: impl FnMut(u64),
+) -> Result<(), EngineError> {
+    let window = Window::open(directory, directory.log(number))?;
+    window.evict(bytes);
+    let mut replay = Replay::of(window, number)?;
+    replay.run(&mut |_, (key, value)| read((key.len() + value.map_or(0, <[u8]>::len)) as u64))?;
+    let is_whole = replay.sequence() >= next_sequence;
+    if is_whole { Ok(()) } else { Err(replay.damaged("a record cannot be read")) }
 }
 
 /// Whether segment `number` holds nothing beyond a header, so that it never had a record.

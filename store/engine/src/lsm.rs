@@ -5,6 +5,7 @@
 //! engine-flush   writes full memtables as tables
 //! engine-merge   merges tables; after a start, first loads guides into their cache
 //! engine-sync    syncs the log when a sync is due; only where `sync` is an interval
+//! engine-scrub   verifies the files; only with a `scrub_period`
 //! ```
 //!
 //! `engine-sync` is a separate thread so that `engine-commit` can go on while an fsync runs.
@@ -55,6 +56,9 @@ impl Lsm {
             vec![("engine-commit", commit), ("engine-flush", flush), ("engine-merge", merge)];
         if matches!(engine.tree.options.sync, Sync::Every(_)) {
             threads.push(("engine-sync", sync));
+        }
+        if engine.tree.options.scrub_period.is_some() {
+            threads.push(("engine-scrub", scrub));
         }
         for (name, run) in threads {
             let thread = spawn(name, path, &engine.tree, run)?;
@@ -242,6 +246,10 @@ fn merge(tree: &Tree) -> Result<(), EngineError> {
         }
     }
     Ok(())
+}
+
+fn scrub(tree: &Tree) -> Result<(), EngineError> {
+    tree.options.scrub_period.map_or(Ok(()), |period| tree.scrub_continuously(period))
 }
 
 fn spawn(

@@ -1,7 +1,8 @@
-//! Manifest: the live tables by level, and the oldest log segment that is still needed.
+//! Manifest: the live tables by level, the oldest log segment that is still needed, and the losses.
 //!
 //! ```text
-//! manifest  magic 8 | next table u64 | oldest log u64 | table* | crc of all before u32
+//! manifest  magic 8 | losses | next table u64 | oldest log u64 | table* | crc of all before u32
+//! losses    corrupt tail u8 | count u32 | (start length u32 | start | end length u32 | end)*
 //! table     level u8 | number u64 | bytes u64 | entries u64 | tombstones u64
 //!           | smallest key length u32 | smallest key | largest key length u32 | largest key
 //! ```
@@ -21,10 +22,11 @@ use bytes::{Buf, BufMut, Bytes};
 
 use super::format::{put_string, seal, take_string, unseal};
 use super::levels::{LEVELS, Levels};
+use super::losses::{KeyRanges, Losses};
 use super::table::TableFacts;
 
 /// Magic number of the manifest.
-const MAGIC: [u8; 8] = *b"schman\0\x02";
+pub(super) const MAGIC: [u8; 8] = *b"schman\0\x03";
 
 /// The live files of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,17 +37,19 @@ pub(super) struct Manifest {
     pub(super) oldest_log: u64,
     /// The live tables.
     pub(super) levels: Levels<TableFacts>,
+    pub(super) losses: Losses,
 }
 
 impl Manifest {
     /// Creates the manifest of a new data directory.
     pub(super) fn fresh() -> Manifest {
-        Manifest { next_table: 1, oldest_log: 1, levels: Levels::new() }
+        Manifest { next_table: 1, oldest_log: 1, levels: Levels::new(), losses: Losses::default() }
     }
 
     /// Encodes the manifest; the module documentation describes the format.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut out = MAGIC.to_vec();
+        put_losses(&mut out, &self.losses);
         out.put_u64_le(self.next_table);
         out.put_u64_le(self.oldest_log);
         for (level, table) in self.levels.iter() {
@@ -59,6 +63,7 @@ impl Manifest {
     /// that overlap on a level or appear twice, or numbers that were not yet assigned.
     pub(super) fn decode(bytes: &[u8]) -> Option<Manifest> {
         let mut input = unseal(bytes)?.strip_prefix(&MAGIC)?;
+        let losses = take_losses(&mut input)?;
         let next_table = input.try_get_u64_le().ok()?;
         let oldest_log = input.try_get_u64_le().ok()?;
         // Real numbers stay far below this limit, so that adding to them never overflows.
@@ -75,8 +80,35 @@ impl Manifest {
             deepest = level;
             levels.get_mut(level)?.push(table);
         }
-        Some(Manifest { next_table, oldest_log, levels: Levels::of(levels).ok()? })
+        Some(Manifest { next_table, oldest_log, levels: Levels::of(levels).ok()?, losses })
     }
+
+    /// Returns the version of an intact manifest that a later release has written.
+    pub(super) fn later_version(bytes: &[u8]) -> Option<u8> {
+        let (current, name) = MAGIC.split_last()?;
+        unseal(bytes)?.strip_prefix(name)?.first().copied().filter(|version| version > current)
+    }
+}
+
+fn put_losses(out: &mut Vec<u8>, losses: &Losses) {
+    out.put_u8(losses.has_corrupt_tail.into());
+    out.put_u32_le(u32::try_from(losses.ranges.len()).expect("the ranges fit into memory"));
+    for range in losses.ranges.iter() {
+        put_string(out, &range.start);
+        put_string(out, &range.end);
+    }
+}
+
+fn take_losses(input: &mut &[u8]) -> Option<Losses> {
+    let has_corrupt_tail = bool::try_from(input.try_get_u8().ok()?).ok()?;
+    let mut ranges = KeyRanges::new();
+    for _ in 0..input.try_get_u32_le().ok()? {
+        let (start, end) = (take_string(input)?, take_string(input)?);
+        let follows = ranges.last().is_none_or(|last| *last.end < *start);
+        (follows && start < end).then_some(())?;
+        ranges.insert(Bytes::copy_from_slice(start)..Bytes::copy_from_slice(end));
+    }
+    Some(Losses { ranges, has_corrupt_tail })
 }
 
 fn put_table(out: &mut Vec<u8>, level: usize, table: &TableFacts) {
@@ -125,12 +157,15 @@ mod tests {
         levels[0] = vec![table(9, "a", "z"), table(7, "b", "y")];
         levels[1] = vec![table(3, "", "f"), table(4, "g", "p")];
         levels[6] = vec![table(1, "a", "m"), table(2, "n", "zzz")];
-        Manifest { next_table: 10, oldest_log: 8, levels: Levels::of(levels).unwrap() }
+        let ranges = KeyRanges::from(["b".into().."c".into(), "x".into().."y".into()]);
+        let losses = Losses { ranges, has_corrupt_tail: true };
+        Manifest { next_table: 10, oldest_log: 8, levels: Levels::of(levels).unwrap(), losses }
     }
 
     /// Encodes a manifest of these tables with a valid checksum.
     fn forged(next_table: u64, tables: &[(usize, TableFacts)]) -> Vec<u8> {
         let mut out = MAGIC.to_vec();
+        put_losses(&mut out, &Losses::default());
         out.put_u64_le(next_table);
         out.put_u64_le(1);
         for (level, table) in tables {
@@ -144,6 +179,12 @@ mod tests {
     fn a_manifest_comes_back() {
         assert_eq!(Manifest::decode(&example().encode()), Some(example()));
         assert_eq!(Manifest::decode(&Manifest::fresh().encode()), Some(Manifest::fresh()));
+    }
+
+    #[test]
+    fn the_fixture_of_version_3_is_read() {
+        let stored = include_bytes!("../../testdata/manifest-3");
+        assert_eq!(Manifest::decode(stored), Some(example()));
     }
 
     #[test]
@@ -181,6 +222,7 @@ mod tests {
     #[test]
     fn a_key_of_impossible_length_is_refused() {
         let mut out = MAGIC.to_vec();
+        put_losses(&mut out, &Losses::default());
         out.put_u64_le(10);
         out.put_u64_le(1);
         out.put_u8(0);
@@ -197,6 +239,7 @@ mod tests {
             next_table in any::<u64>(), body in prop::collection::vec(any::<u8>(), 0..200), tables in 0..3_u64,
         ) {
             let mut out = MAGIC.to_vec();
+            put_losses(&mut out, &Losses::default());
             out.put_u64_le(next_table);
             out.put_u64_le(1);
             for number in 0..tables {

@@ -33,6 +33,9 @@ impl Statistics {
             stalled,
             cache_hits,
             cache_misses,
+            corruptions_found,
+            scrubbed_bytes,
+            scrub_passes,
             // Shown by `kept`.
             memtable_bytes: _,
             tables: _,
@@ -46,6 +49,16 @@ impl Statistics {
             counter("schism_engine_writes", "Batches written to the log.")
                 .reads(*writes)
                 .shown(Section::Persistence, "engine_writes"),
+            counter("schism_engine_corruptions", "Corrupt blocks and files that were found.")
+                .reads(*corruptions_found)
+                .shown(Section::Persistence, "engine_corruptions"),
+            counter("schism_engine_scrubbed", "Bytes that the scrub has verified.")
+                .unit(Unit::Bytes)
+                .reads(*scrubbed_bytes)
+                .shown(Section::Persistence, "engine_scrubbed_bytes"),
+            counter("schism_engine_scrub_passes", "Passes of the scrub over all files.")
+                .reads(*scrub_passes)
+                .shown(Section::Persistence, "engine_scrub_passes"),
             counter("schism_engine_groups", "Group commits, one write system call each.")
                 .reads(*groups)
                 .shown(Section::Persistence, "engine_groups"),
@@ -138,7 +151,7 @@ impl Statistics {
             .shown(Section::Persistence, "engine_cache_bytes"),
             Metric::gauge(
                 "schism_engine_damaged_blocks",
-                "Blocks whose checksum was wrong, and that were not repaired yet.",
+                "Blocks whose checksum was wrong, and that are still in their tables.",
             )
             .reads(self.damaged_blocks)
             .shown(Section::Persistence, "engine_damaged_blocks"),

@@ -1,6 +1,7 @@
 //! Engine options: durability, memory limits, and the shape of tables and levels.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::compaction_filter::CompactionFilter;
 use super::compression::Compression;
@@ -35,6 +36,8 @@ pub struct Options {
     pub bottom_compression: Compression,
     /// Rate limit of merges in bytes per second. Does not apply while writers wait for merges.
     pub merge_bytes_per_second: Option<u64>,
+    /// The time within which a background scrub finds corruption in any file; `None`: there is no scrub.
+    pub scrub_period: Option<Duration>,
     /// Block sizes of tables.
     pub table: TableShape,
     /// Sizes of levels and tables.
@@ -75,6 +78,7 @@ impl Default for Options {
             compression: Compression::Lz4,
             bottom_compression: Compression::Zstd,
             merge_bytes_per_second: None,
+            scrub_period: None,
             table: TableShape::default(),
             shape: Shape::default(),
             bounds: Bounds::default(),

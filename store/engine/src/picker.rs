@@ -39,14 +39,12 @@ use super::table::TableFacts;
 mod census;
 mod deeper;
 mod level0;
-mod rewrite;
 mod span;
 mod targets;
 #[cfg(test)]
 mod tests;
 
 pub(super) use census::Census;
-pub(super) use rewrite::rewrite;
 
 /// Limits that determine the size of levels and tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -41,6 +41,14 @@ pub struct Bounds {
     pub longest_delay: Duration,
 }
 
+impl Bounds {
+    /// No backpressure, for a caller that runs flushes and merges itself, or not at all.
+    pub const NONE: Bounds = {
+        let never = Bound { slow: usize::MAX - 1, stop: usize::MAX };
+        Bounds { frozen: never, level0: never, longest_delay: Duration::ZERO }
+    };
+}
+
 impl Default for Bounds {
     /// Two memtables may wait to be flushed, and level 0 may have a dozen tables, before writers are delayed.
     fn default() -> Bounds {

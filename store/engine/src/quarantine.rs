@@ -1,21 +1,18 @@
 //! Quarantine: known damaged blocks, with the key ranges that may be affected.
 //!
 //! A block with a wrong checksum or form is reported to its readers as an error and never as "not found". Its
-//! table records the block here, with the range of keys it may have held. The layer above can then fetch this
-//! range from other replicas, write it again and *release* the block, which allows the next merge to leave
-//! the block out. Until that merge, readers of the block still get the error: a newer value may exist on a
-//! higher level, but the engine cannot tell what else the block held. If the footer, top index or properties
-//! of a table are damaged, the table is treated as a single damaged block with all its keys.
-//!
-//! ```text
-//! (absent) -report-> held -release-> released -forget_table-> (absent)
-//! ```
+//! table records the block here, with the range of keys it may have held. Compaction leaves such a table out
+//! until a [`Rewrite`](crate::Rewrite) has replaced it. If the footer, top index or properties of a table are
+//! damaged, the table is treated as a single damaged block with all its keys.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use tokio::sync::Notify;
 
 /// The location of a damaged block, and the range of keys it may have held.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,8 +27,6 @@ pub struct DamagedRange {
     pub after: Option<Bytes>,
     /// Inclusive upper bound of the keys.
     pub to: Bytes,
-    /// Whether the range was repaired, so that a merge may leave the block out.
-    pub released: bool,
 }
 
 /// All known damaged blocks, by table and offset.
@@ -39,12 +34,20 @@ pub struct DamagedRange {
 pub(crate) struct Quarantine {
     /// Locked only after damage was found, so there is no contention.
     ranges: Mutex<BTreeMap<(u64, u64), DamagedRange>>,
+    /// The number of damaged parts of any file that were found.
+    pub(crate) found: AtomicU64,
+    /// Notified of each new block.
+    pub(crate) news: Notify,
 }
 
 impl Quarantine {
     /// Adds a damaged block. Does not change one that is already known.
     pub(super) fn report(&self, range: DamagedRange) {
-        self.ranges().entry((range.table, range.offset)).or_insert(range);
+        if let Entry::Vacant(entry) = self.ranges().entry((range.table, range.offset)) {
+            entry.insert(range);
+            self.found.fetch_add(1, Relaxed);
+            self.news.notify_one();
+        }
     }
 
     /// Returns all known damaged blocks, by table and offset.
@@ -52,34 +55,13 @@ impl Quarantine {
         self.ranges().values().cloned().collect()
     }
 
-    /// Numbers of tables with a block that is not repaired yet. Compaction leaves them out.
+    /// Numbers of tables with a damaged block. Compaction leaves them out.
     pub(crate) fn held(&self) -> BTreeSet<u64> {
-        self.ranges().values().filter(|range| !range.released).map(|range| range.table).collect()
+        self.ranges().keys().map(|(table, _)| *table).collect()
     }
 
-    /// Numbers of tables whose damaged blocks are all repaired. Rewriting them removes these blocks.
-    pub(crate) fn released(&self) -> Vec<u64> {
-        let held = self.held();
-        let mut tables: Vec<u64> = self.ranges().keys().map(|(table, _)| *table).collect();
-        tables.dedup();
-        tables.retain(|table| !held.contains(table));
-        tables
-    }
-
-    /// Marks a block as repaired. Returns whether the block was known.
-    pub(crate) fn release(&self, table: u64, offset: u64) -> bool {
-        let mut ranges = self.ranges();
-        let known = ranges.get_mut(&(table, offset));
-        known.map(|range| range.released = true).is_some()
-    }
-
-    /// Whether a merge may leave this block out.
-    pub(super) fn is_released(&self, table: u64, offset: u64) -> bool {
-        self.ranges().get(&(table, offset)).is_some_and(|range| range.released)
-    }
-
-    /// Removes the entries of a table that no longer exists.
-    pub(crate) fn forget_table(&self, table: u64) {
+    /// Removes the entries of a table that nothing can read any more.
+    pub(super) fn forget_table(&self, table: u64) {
         self.ranges().retain(|(of, _), _| *of != table);
     }
 
@@ -95,41 +77,17 @@ mod tests {
 
     fn range(table: u64, offset: u64) -> DamagedRange {
         let (path, to) = (PathBuf::from("t"), Bytes::from_static(b"z"));
-        DamagedRange { table, path, offset, after: None, to, released: false }
+        DamagedRange { table, path, offset, after: None, to }
     }
 
     #[test]
-    fn a_table_is_held_until_all_its_blocks_are_released() {
+    fn a_block_counts_once_however_often_it_is_reported() {
         let quarantine = Quarantine::default();
-        assert!(!quarantine.held().contains(&4));
-        quarantine.report(range(4, 8));
-        quarantine.report(range(4, 100));
-        assert!(
-            quarantine.held().contains(&4)
-                && !quarantine.held().contains(&3)
-                && !quarantine.held().contains(&5)
-        );
-        assert!(quarantine.release(4, 8));
-        assert!(quarantine.held().contains(&4) && quarantine.is_released(4, 8));
-        assert!(quarantine.release(4, 100));
-        assert!(!quarantine.held().contains(&4));
-        assert_eq!(quarantine.list().len(), 2, "released blocks stay listed");
-    }
-
-    #[test]
-    fn a_second_report_does_not_hold_again_what_was_released() {
-        let quarantine = Quarantine::default();
-        quarantine.report(range(4, 8));
-        quarantine.release(4, 8);
-        quarantine.report(range(4, 8));
-        assert!(quarantine.is_released(4, 8));
-    }
-
-    #[test]
-    fn what_was_never_reported_cannot_be_released() {
-        let quarantine = Quarantine::default();
-        assert!(!quarantine.release(4, 8));
-        assert!(!quarantine.is_released(4, 8));
+        for offset in [8, 100, 8] {
+            quarantine.report(range(4, offset));
+        }
+        assert_eq!(quarantine.list(), [range(4, 8), range(4, 100)]);
+        assert_eq!((quarantine.held(), quarantine.found.load(Relaxed)), ([4].into(), 2));
     }
 
     #[test]

@@ -16,12 +16,13 @@ use super::levels::Levels;
 use super::log::{self, Recovered, Recovery, Segment};
 use super::manifest::Manifest;
 use super::memtable::Memtable;
+use super::migration::upgrade_manifest;
 use super::state::State;
 use super::table::{Shared, Table, TableFacts};
 use crate::interface::EngineError;
 
 /// Upper limit for the size of a manifest: that of about a million tables.
-const MANIFEST_BYTES_MAX: u64 = 256 << 20;
+pub(super) const MANIFEST_BYTES_MAX: u64 = 256 << 20;
 
 /// The restored contents of a directory.
 pub(super) struct Restored {
@@ -36,7 +37,7 @@ pub(super) fn restore(
     shared: &Arc<Shared>,
 ) -> Result<Restored, EngineError> {
     let listing = directory.list()?;
-    let Some(manifest) = load_manifest(directory)? else {
+    let Some(mut manifest) = load_manifest(directory)? else {
         return begin(directory, &listing);
     };
     // A killed process may leave names that are visible but not durable, such as those of the manifest or the
@@ -45,7 +46,8 @@ pub(super) fn restore(
     let levels = open_tables(directory, &manifest, shared)?;
     let logs = segments(directory, &manifest, &listing)?;
     let active = Memtable::default();
-    let recovery = Recovery::read(directory, &logs, |sequence, entry| active.put(sequence, entry))?;
+    let mut recovery =
+        Recovery::read(directory, &logs, |sequence, entry| active.put(sequence, entry))?;
     // Files are removed only after everything that the manifest names was found: with an outdated manifest,
     // the files it does not name may be the only data. The rest of recovery needs their space.
     for path in leftovers(directory, &manifest, &listing) {
@@ -53,9 +55,16 @@ pub(super) fn restore(
         tracing::info!(path = %path.display(), "removing a file that the manifest does not name");
         directory.remove(&path)?;
     }
+    if recovery.has_corrupt_tail()? {
+        tracing::error!("the last record of the log is corrupt, and may have been acknowledged");
+        // Recorded first, because the next step destroys the evidence.
+        manifest.losses.has_corrupt_tail = true;
+        directory.publish(&directory.manifest(), &manifest.encode())?;
+    }
     let recovered = recovery.finish(directory)?;
     let active = Arc::new(active.visible_at(recovered.next_sequence - 1));
-    let state = State { active, frozen: Vec::new(), levels: Arc::new(levels) };
+    let losses = Arc::new(manifest.losses.clone());
+    let state = State { active, frozen: Vec::new(), levels: Arc::new(levels), losses };
     Ok(Restored { manifest, state, recovered })
 }
 
@@ -63,8 +72,11 @@ pub(super) fn restore(
 pub(super) fn load_manifest(directory: &Directory) -> Result<Option<Manifest>, EngineError> {
     let path = directory.manifest();
     let Some(bytes) = directory.read(&path, MANIFEST_BYTES_MAX)? else { return Ok(None) };
+    if let Some(version) = Manifest::later_version(&bytes) {
+        return Err(EngineError::Newer { path, version });
+    }
     let damaged = || EngineError::damaged(&path, 0, "not a complete manifest of this version");
-    Manifest::decode(&bytes).map(Some).ok_or_else(damaged)
+    Manifest::decode(&upgrade_manifest(bytes)).map(Some).ok_or_else(damaged)
 }
 
 /// Initializes a new directory, or one in which this function was interrupted. The manifest is written last:
@@ -77,7 +89,8 @@ fn begin(directory: &Directory, listing: &Listing) -> Result<Restored, EngineErr
     let segment = Segment::create(directory, manifest.oldest_log, 1, 0)?;
     directory.publish(&directory.manifest(), &manifest.encode())?;
     let active = Arc::new(Memtable::default());
-    let state = State { active, frozen: Vec::new(), levels: Arc::new(Levels::new()) };
+    let levels = Arc::new(Levels::new());
+    let state = State { active, frozen: Vec::new(), levels, losses: Arc::default() };
     let recovered = Recovered { segment, next_sequence: 1, is_marked: true };
     Ok(Restored { manifest, state, recovered })
 }

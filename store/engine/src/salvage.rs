@@ -58,6 +58,7 @@ impl Salvage {
                 logs.retain(|number| *number >= manifest.oldest_log);
                 let missing = segments(&directory, manifest, &listing).err();
                 damage.extend(missing.as_ref().map(SalvagedLog::describe_loss));
+                damage.extend(manifest.losses.describe());
                 manifest.levels.iter().map(|(_, it)| (it.number, Some(it.clone()))).collect()
             }
             Err(error) => {

@@ -9,8 +9,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::cursor::Cursor;
+use super::losses::{KeyRanges, Losses};
 use super::merge::Merge;
 use super::state::State;
+use super::table::Access;
 use super::view::View;
 use crate::interface::{EngineError, RangePage};
 use crate::time_slice::give_way;
@@ -37,7 +39,27 @@ impl Snapshot {
 
     /// Iterates over the pairs with keys at or after `from`, in ascending order.
     pub fn range(&self, from: &[u8]) -> Result<Range<'_>, EngineError> {
-        let mut entries = self.state.cursor(self.sequence);
+        self.range_with(from, Access::Scan)
+    }
+
+    /// [`Snapshot::range`] that goes on after damage. Pairs whose keys are [unknown](Snapshot::unknown)
+    /// afterwards may be outdated or deleted, and must be dropped.
+    pub fn tolerant_range(&self, from: &[u8]) -> Result<Range<'_>, EngineError> {
+        self.range_with(from, Access::Tolerant)
+    }
+
+    /// The keys of the blocks that are known to be damaged.
+    pub fn unknown(&self) -> KeyRanges {
+        self.state.levels.iter().flat_map(|(_, table)| table.damaged_ranges()).collect()
+    }
+
+    /// The losses at the time of the snapshot.
+    pub fn losses(&self) -> &Losses {
+        &self.state.losses
+    }
+
+    fn range_with(&self, from: &[u8], access: Access) -> Result<Range<'_>, EngineError> {
+        let mut entries = self.state.cursor(self.sequence, access);
         entries.seek(from)?;
         let mut range = Range { entries, _snapshot: self };
         range.pass_tombstones()?;
@@ -71,7 +93,8 @@ impl Snapshot {
         end: &[u8],
         limit: usize,
     ) -> Result<RangePage, EngineError> {
-        let (mut entries, mut page) = (self.state.cursor(self.sequence), RangePage::default());
+        let (mut entries, mut page) =
+            (self.state.cursor(self.sequence, Access::Scan), RangePage::default());
         entries.seek(from)?;
         while let Some((key, _)) = entries.entry().filter(|(key, _)| *key < end) {
             give_way();

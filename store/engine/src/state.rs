@@ -16,6 +16,7 @@ use super::Found;
 use super::cursor::Cursor;
 use super::filter;
 use super::levels::{LEVELS, Levels};
+use super::losses::Losses;
 use super::memtable::Memtable;
 use super::merge::Merge;
 use super::run::RunCursor;
@@ -30,6 +31,7 @@ pub(super) struct State {
     /// Full memtables that wait to be flushed, newest first.
     pub(super) frozen: Vec<Frozen>,
     pub(super) levels: Arc<Levels<Arc<Table>>>,
+    pub(super) losses: Arc<Losses>,
 }
 
 /// A full memtable, with the number of the first log segment that holds only later writes.
@@ -72,10 +74,10 @@ impl State {
     }
 
     /// Creates a cursor over all entries as of `sequence`, including tombstones.
-    pub(super) fn cursor(&self, sequence: u64) -> Merge<'static> {
+    pub(super) fn cursor(&self, sequence: u64, access: Access) -> Merge<'static> {
         let memtables = self.memtables();
         let memtables = memtables.map(|it| Box::new(it.cursor(sequence)) as Box<dyn Cursor + Send>);
-        Merge::new(memtables.chain(table_cursors(&self.levels, Access::Scan)).collect())
+        Merge::new(memtables.chain(table_cursors(&self.levels, access)).collect())
     }
 
     /// Memory that the memtables take, in bytes.
@@ -83,7 +85,7 @@ impl State {
         self.memtables().map(|memtable| memtable.bytes()).sum()
     }
 
-    fn memtables(&self) -> impl Iterator<Item = &Arc<Memtable>> {
+    pub(super) fn memtables(&self) -> impl Iterator<Item = &Arc<Memtable>> {
         let mut frozen = self.frozen.iter().map(|frozen| &frozen.memtable);
         let frozen = std::iter::from_fn(move || {
             if Bug::FrozenOldestFirst.is_planted() { frozen.next_back() } else { frozen.next() }

@@ -49,8 +49,14 @@ pub struct Statistics {
     pub table_bytes: Vec<u64>,
     /// Size of the blocks and guides in the caches, in bytes.
     pub cache_bytes: u64,
-    /// Number of damaged blocks that were not repaired yet.
+    /// Number of damaged blocks whose tables were not rewritten yet.
     pub damaged_blocks: usize,
+    /// Number of damaged blocks, manifests and log segments that were found.
+    pub corruptions_found: u64,
+    /// Bytes that the scrub has verified.
+    pub scrubbed_bytes: u64,
+    /// Number of passes that the scrub has finished.
+    pub scrub_passes: u64,
     /// Whether a flush or a compaction is under way or due.
     pub is_busy: bool,
     /// Whether an error or a panic has stopped the engine.
@@ -94,6 +100,8 @@ pub(super) struct Counters {
     pub(super) flushed_bytes: AtomicU64,
     pub(super) loaded_bytes: AtomicU64,
     pub(super) merged_bytes: AtomicU64,
+    pub(super) scrubbed_bytes: AtomicU64,
+    pub(super) scrub_passes: AtomicU64,
     pub(super) stalls: AtomicU64,
     pub(super) stalled_nanos: AtomicU64,
 }
@@ -129,6 +137,8 @@ impl Counters {
             flushed_bytes: self.flushed_bytes.load(Relaxed),
             loaded_bytes: self.loaded_bytes.load(Relaxed),
             merged_bytes: self.merged_bytes.load(Relaxed),
+            scrubbed_bytes: self.scrubbed_bytes.load(Relaxed),
+            scrub_passes: self.scrub_passes.load(Relaxed),
             stalls: self.stalls.load(Relaxed),
             stalled: Duration::from_nanos(self.stalled_nanos.load(Relaxed)),
             ..Statistics::default()

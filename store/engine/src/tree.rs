@@ -11,7 +11,6 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 use std::time::Instant;
 
 use bytes::Bytes;
-use instrumentation::bug::Bug;
 use instrumentation::mark::Mark;
 use tokio::sync::SetOnce;
 use vfs::Vfs;
@@ -20,10 +19,10 @@ use super::completions::CompletionHandler;
 use super::compression::Compression;
 use super::directory::Directory;
 use super::led::WriterGuard;
-use super::levels::{Edit, LEVELS};
-use super::load;
+use super::levels::LEVELS;
 use super::log::SyncTracker;
 use super::log_writer::Writer;
+use super::losses::Losses;
 use super::manifest::Manifest;
 use super::options::Options;
 use super::pace::Pace;
@@ -31,7 +30,6 @@ use super::quarantine::DamagedRange;
 use super::queue::{Queue, Waiting};
 use super::restore::{Restored, restore};
 use super::snapshot::Snapshot;
-use super::state::{Frozen, State};
 use super::statistics::{Counters, Statistics};
 use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
 use super::view::View;
@@ -70,7 +68,7 @@ pub struct Tree {
     manifest: Mutex<Manifest>,
     /// Set after storing the manifest failed: the directory may then hold the old or the new version, so no
     /// further version is stored. Written while `manifest` is locked.
-    is_manifest_uncertain: AtomicBool,
+    pub(super) is_manifest_uncertain: AtomicBool,
     /// Only the merge thread uses this; the mutex is there because the tree is shared.
     pace: Mutex<Pace>,
     /// Held from the choice of a compaction task to its end. Meanwhile nobody else adds tables below level 0.
@@ -141,8 +139,8 @@ impl Tree {
         left.map_err(|(why, Waiting { done, .. })| Refused { why, done })
     }
 
-    /// Returns the key ranges known to be damaged, for repair from other replicas. Damage in tables that were
-    /// merged since is left out: only old snapshots can still read them.
+    /// Returns the key ranges known to be damaged. Damage in tables that were replaced
+    /// since is left out: only old snapshots can still read them.
     pub fn damaged(&self) -> Vec<DamagedRange> {
         let levels = self.view.current().levels.clone();
         let counts = |number| levels.iter().any(|(_, table)| table.facts().number == number);
@@ -151,11 +149,14 @@ impl Tree {
         ranges
     }
 
-    /// Declares that the keys of `range` were written again or are not needed. The next merge of the table
-    /// then leaves the damaged block out, and the table is removed.
-    pub fn release(&self, range: &DamagedRange) {
-        self.shared.quarantine.release(range.table, range.offset);
-        self.view.nudge();
+    /// Waits until another damaged block is found, or has been since the last call.
+    pub async fn damage_found(&self) {
+        self.shared.quarantine.news.notified().await;
+    }
+
+    /// The losses that the manifest records.
+    pub fn losses(&self) -> Arc<Losses> {
+        self.view.current().losses.clone()
     }
 
     /// Returns counters since the tree was opened, and current sizes.
@@ -170,7 +171,8 @@ impl Tree {
             memtable_bytes: state.memtable_bytes() as u64,
             tables: levels().map(|level| state.levels.level(level).len()).collect(),
             table_bytes: levels().map(|level| state.levels.bytes(level)).collect(),
-            damaged_blocks: self.damaged().iter().filter(|range| !range.released).count(),
+            damaged_blocks: self.damaged().len(),
+            corruptions_found: self.shared.quarantine.found.load(Ordering::Relaxed),
             is_busy: !self.is_settled(),
             has_failed: self.failure.initialized(),
             ..self.counters.read()
@@ -232,7 +234,7 @@ impl Tree {
         self.pace.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn manifest(&self) -> MutexGuard<'_, Manifest> {
+    pub(super) fn manifest(&self) -> MutexGuard<'_, Manifest> {
         self.manifest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -288,83 +290,9 @@ impl Tree {
         }
     }
 
-    /// Replaces a flushed memtable by its table. Returns the log segments that are no longer needed.
-    pub(super) fn publish_flush(
-        &self,
-        edit: &Edit<Arc<Table>>,
-        flushed: &Frozen,
-    ) -> Result<std::ops::Range<u64>, EngineError> {
-        let mut manifest = self.manifest();
-        let oldest_log = if Bug::FlushFreesLaterLogs.is_planted() {
-            self.view.current().frozen.first().unwrap_or(flushed).next_log
-        } else {
-            flushed.next_log
-        };
-        let freed = manifest.oldest_log..oldest_log;
-        self.store(&mut manifest, edit, oldest_log)?;
-        self.view.edit(|state| {
-            let is_left = |it: &&Frozen| !Arc::ptr_eq(&it.memtable, &flushed.memtable);
-            let frozen = state.frozen.iter().filter(is_left).cloned().collect();
-            State {
-                active: state.active.clone(),
-                frozen,
-                levels: Arc::new(state.levels.apply(edit)),
-            }
-        });
-        Ok(freed)
-    }
-
-    /// Adds a table of keys that no other table has. If a merge is under way, the table is added to level 0.
-    pub(super) fn publish_load(&self, table: Arc<Table>, is_idle: bool) -> Result<(), EngineError> {
-        let mut manifest = self.manifest();
-        if self.is_ending() {
-            return Err(EngineError::Closed("it was asked to close".to_owned()));
-        }
-        let place = load::place(&manifest.levels, table.facts(), is_idle);
-        self.store_tables(&mut manifest, &Edit { removed: Vec::new(), added: vec![(place, table)] })
-    }
-
-    /// Replaces the inputs of a merge by its outputs.
-    pub(super) fn publish_merge(&self, edit: &Edit<Arc<Table>>) -> Result<(), EngineError> {
-        self.store_tables(&mut self.manifest(), edit)
-    }
-
-    fn store_tables(
-        &self,
-        manifest: &mut Manifest,
-        edit: &Edit<Arc<Table>>,
-    ) -> Result<(), EngineError> {
-        let oldest_log = manifest.oldest_log;
-        self.store(manifest, edit, oldest_log)?;
-        self.view
-            .edit(|state| State { levels: Arc::new(state.levels.apply(edit)), ..state.clone() });
-        Ok(())
-    }
-
-    /// Stores the manifest that `edit` leads to. Names of new tables are made durable first, because POSIX
-    /// does not order two changes of a directory.
-    fn store(
-        &self,
-        manifest: &mut Manifest,
-        edit: &Edit<Arc<Table>>,
-        oldest_log: u64,
-    ) -> Result<(), EngineError> {
-        let added = edit.added.iter().map(|(place, table)| (*place, table.facts().clone()));
-        let facts = Edit { removed: edit.removed.clone(), added: added.collect() };
-        let next = Manifest {
-            next_table: manifest.next_table,
-            oldest_log,
-            levels: manifest.levels.apply(&facts),
-        };
-        let path = self.directory.manifest();
-        if self.is_manifest_uncertain.load(Ordering::Relaxed) {
-            return Err(EngineError::Closed(format!("{} could not be stored", path.display())));
-        }
-        let named = if edit.added.is_empty() { Ok(()) } else { self.directory.sync() };
-        let stored = named.and_then(|()| self.directory.publish(&path, &next.encode()));
-        self.is_manifest_uncertain.store(stored.is_err(), Ordering::Relaxed);
-        stored?;
-        *manifest = next;
-        Ok(())
+    /// Removes a table that the manifest no longer names.
+    pub(super) fn retire(&self, table: &Table) {
+        table.cool();
+        self.discard(table.path());
     }
 }

@@ -109,6 +109,8 @@ marks! {
     LogRecreated "log-recreated" "Recovery finds a log whose creation was interrupted."
     OrphanRemoved "orphan-removed" "Recovery removes a file that the manifest does not name."
     DamagedTable "damaged-table" "Recovery finds a corrupt table."
+    RangeLost "range-lost" "A replica loses a range of keys to corruption."
+    RangeRepaired "range-repaired" "A replica has fetched a lost range from the others."
     EngineFailed "engine-failed" "The engine stops taking writes after a disk error."
 
     // Consensus and expiry.

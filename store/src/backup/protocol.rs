@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use prost::{Message, Oneof};
 
+use crate::peer::message::KeyRange;
 use crate::replication::version::Kind;
 
 /// A page of a scan, or a batch of writes, ends with the entry that brings it to this size.
@@ -112,6 +113,9 @@ pub(crate) struct Page {
     /// Where the next page begins; `None` after the last.
     #[prost(bytes = "bytes", optional, tag = "2")]
     pub(crate) next: Option<Bytes>,
+    /// On the last page, the ranges in which corruption has taken entries.
+    #[prost(message, repeated, tag = "3")]
+    pub(crate) lost: Vec<KeyRange>,
 }
 
 #[derive(Clone, Message)]

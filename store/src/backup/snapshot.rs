@@ -20,10 +20,12 @@ use std::time::Instant;
 use bytes::Bytes;
 
 use super::connection::{Connection, RETRY_INTERVAL, TIMEOUT};
-use super::protocol::{Description, Operation, Page, Scan, StoredRecord};
+use super::protocol::{Description, KeyspaceDescription, Operation, Page, Scan, StoredRecord};
 use super::{BackupError, Cluster, Entry, Header, Result};
+use crate::peer::message::KeyRange;
 use crate::replication::layout;
 use crate::replication::version::Encoded;
+use crate::storage::lsm::KeyRanges;
 
 /// All keys of a cluster, with every write that was acknowledged before the snapshot was taken.
 pub struct ClusterSnapshot {
@@ -33,6 +35,8 @@ pub struct ClusterSnapshot {
     hints: BTreeMap<Bytes, Encoded>,
     records_read: u64,
     records: u64,
+    /// For each keyspace, the fewest of the nodes that are read which hold an acknowledged write.
+    write_copies: Vec<(String, usize)>,
     _sessions: Vec<Session>,
 }
 
@@ -71,7 +75,15 @@ impl ClusterSnapshot {
         }
         let warning = warning(cluster, &sessions, is_settled);
         let header = Header::new(format!("cluster `{}`", cluster.cluster), warning);
+        let absent = cluster.members.len() - sessions.len();
+        let copies =
+            |it: &KeyspaceDescription| (it.write_copies as usize).saturating_sub(absent).max(1);
         Ok(ClusterSnapshot {
+            write_copies: cluster
+                .keyspaces
+                .iter()
+                .map(|it| (it.name.clone(), copies(it)))
+                .collect(),
             header,
             streams,
             hints,
@@ -105,13 +117,36 @@ impl ClusterSnapshot {
     /// Returns the next storage key with the join of all its records, which may be a tombstone.
     pub(super) fn next_record(&mut self) -> Result<Option<(Bytes, Encoded)>> {
         let places = self.streams.iter().filter_map(Stream::place).chain(self.hints.keys().next());
-        let Some(place) = places.min().cloned() else { return Ok(None) };
+        let Some(place) = places.min().cloned() else { return self.check_losses().map(|()| None) };
         let mut joined = self.hints.remove(&place);
         for stream in self.streams.iter_mut().filter(|it| it.place() == Some(&place)) {
             joined = Encoded::join_held(joined, stream.pop()?.map(|(_, record)| record));
             self.records_read += 1;
         }
         Ok(joined.map(|record| (place, record)))
+    }
+
+    /// Fails if corruption has taken some keys from so many nodes that a write may be missing.
+    fn check_losses(&self) -> Result<()> {
+        let mut lost = BTreeMap::<&str, KeyRanges>::new();
+        for stream in &self.streams {
+            lost.entry(&stream.node).or_default().extend(stream.lost.iter().cloned());
+        }
+        for (keyspace, copies) in &self.write_copies {
+            let own = KeyRanges::from([layout::keyspace_range(keyspace)]);
+            // The most ranges overlap at the start of one.
+            for range in lost.values().flat_map(|ranges| ranges & &own) {
+                let lacking = lost.iter().filter(|(_, ranges)| ranges.contains(&range.start));
+                let lacking: Vec<&str> = lacking.map(|(node, _)| *node).collect();
+                if lacking.len() >= *copies {
+                    return Err(BackupError::Cluster(format!(
+                        "corruption has taken keys of `{keyspace}` from {}: run `KV.REPAIR` there, and try again",
+                        lacking.join(", ")
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -193,13 +228,15 @@ struct Stream {
     pending: Option<Scan>,
     /// Empty only at the end.
     page: std::vec::IntoIter<StoredRecord>,
+    /// The ranges that the node could not read; known at the end.
+    lost: KeyRanges,
 }
 
 impl Stream {
     fn open(session: &Session, snapshot: u32, from: Bytes) -> Result<Stream> {
         let (node, page) = (session.node.node.clone(), Vec::new().into_iter());
         let connection = Connection::to(session.connection.endpoint());
-        let mut stream = Stream { node, connection, pending: None, page };
+        let mut stream = Stream { node, connection, pending: None, page, lost: KeyRanges::new() };
         stream.request(Scan { session: session.id, snapshot, from });
         stream.fill()?;
         Ok(stream)
@@ -228,8 +265,8 @@ impl Stream {
             // The connection may have been closed while a slow consumer kept it idle.
             let page = self.connection.receive();
             let page = page.or_else(|_| self.connection.call(Operation::Scan(scan.clone())));
-            let Page { records, next } = page.map_err(|error| failed(&self.node, &error))?;
-            self.page = records.into_iter();
+            let Page { records, next, lost } = page.map_err(|error| failed(&self.node, &error))?;
+            (self.page, self.lost) = (records.into_iter(), KeyRange::union(&lost));
             if let Some(from) = next {
                 self.request(Scan { from, ..scan });
             }

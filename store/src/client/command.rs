@@ -28,6 +28,17 @@ pub type Keys = SmallVec<Bytes, 1>;
 /// Keys and their values, usually one pair.
 pub type Pairs = SmallVec<(Bytes, Bytes), 1>;
 
+/// What `KV.REPAIR` covers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RepairScope {
+    /// The records that this node shares with the named one.
+    With(String),
+    /// The files of this node, and all its records.
+    All,
+    /// As [`RepairScope::All`]; keys that corruption has taken from too many replicas are given up.
+    AcceptLoss,
+}
+
 /// A request that concerns keys or the node. Those that concern only the connection (PING, HELLO,
 /// SELECT, …) are [`ConnectionCommand`]s.
 #[derive(Clone, Debug, PartialEq)]
@@ -89,10 +100,7 @@ pub enum Command {
     /// `KV.ROOTS`.
     KvRoots,
     /// `KV.REPAIR`.
-    KvRepair {
-        /// The node to compare with; `None` for all nodes that share keys with this one.
-        node: Option<String>,
-    },
+    KvRepair(RepairScope),
     /// `KV.MEMBERS`.
     KvMembers,
     /// `KV.MAP`.
@@ -227,7 +235,7 @@ impl Command {
             | Command::KvMap
             | Command::KvKeyspaces
             | Command::KvChange(_)
-            | Command::KvRepair { .. }
+            | Command::KvRepair(_)
             | Command::Info { .. }
             | Command::DbSize
             | Command::Time

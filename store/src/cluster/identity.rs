@@ -36,11 +36,13 @@ mod file;
 mod maps;
 mod origin;
 mod spare;
+mod text;
 
 pub use error::IdentityError;
 pub(crate) use file::read_text;
 pub use file::{IdentityFile, NAME as FILE_NAME, ReadError};
 pub(crate) use spare::read_spare_text;
+pub use text::is_corrupt;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -260,6 +262,16 @@ impl Identity {
     pub fn distrust(&mut self) {
         (self.state, self.abstains, self.previous_boot) = (State::New, true, None);
         self.provisional = false;
+    }
+
+    /// Records that the directory has lost records or hints. With sloppy quorums, writes may then have too few
+    /// copies until old hints are delivered and all members have exchanged data. *Returns* whether it has any.
+    pub fn note_corruption(&mut self) -> bool {
+        let has_sloppy_quorums = self.topologies.last().is_some_and(Topology::has_sloppy_quorums);
+        if has_sloppy_quorums {
+            self.state = self.state.min(State::Complete);
+        }
+        has_sloppy_quorums
     }
 
     /// Whether the directory is provisional, and has yet to catch up with the members of its file.

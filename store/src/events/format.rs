@@ -33,10 +33,12 @@ pub(crate) enum Mechanism {
     MerkleSent,
     MerkleReceived,
     Sibling,
+    CorruptionFound,
+    CorruptionRepaired,
 }
 
 impl Mechanism {
-    pub(super) const COUNT: usize = Mechanism::Sibling as usize + 1;
+    pub(super) const COUNT: usize = Mechanism::CorruptionRepaired as usize + 1;
 
     pub(super) fn name(self) -> &'static [u8] {
         match self {
@@ -49,6 +51,8 @@ impl Mechanism {
             Mechanism::MerkleSent => b"merkle-sent",
             Mechanism::MerkleReceived => b"merkle-received",
             Mechanism::Sibling => b"sibling",
+            Mechanism::CorruptionFound => b"corruption-found",
+            Mechanism::CorruptionRepaired => b"corruption-repaired",
         }
     }
 }

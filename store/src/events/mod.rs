@@ -36,7 +36,7 @@ pub(crate) fn are_recorded() -> bool {
 }
 
 impl Mechanism {
-    /// Records an event. Those of gossip have an empty `key`.
+    /// Records an event. Those of gossip and corruption have an empty `key`.
     pub(crate) fn record(self, key: &[u8], peer: Option<&NodeId>) {
         if let Some(log) = EVENTS.get() {
             let peer = peer.map_or(&[][..], NodeId::as_bytes);

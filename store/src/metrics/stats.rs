@@ -84,6 +84,10 @@ counts! {
     /// Hints dropped because they did not fit or were too old; anti-entropy repairs the replicas
     /// later.
     hints_dropped: "schism_hints_dropped", Replication "hints_dropped";
+    /// Times that corruption has taken hints which a sloppy quorum may have counted as copies of a write.
+    hint_losses: "schism_hint_losses", Replication "hint_losses";
+    /// Times that this node has fetched all keys that corruption had taken.
+    corruption_repairs: "schism_corruption_repairs", Stats "corruption_repairs";
     /// Tombstones that this node has forgotten, after every replica had them and nothing needed
     /// them.
     tombstones_reaped: "schism_tombstones_reaped", Stats "tombstones_reaped";

@@ -6,8 +6,8 @@
 //! | the policies of its keyspaces | `keyspaces` |
 //! | an origin, if it is older than cluster IDs | `identity` |
 //!
-//! Formats 3 to 8 only added fields, which have defaults. So did version 2 of backup archives. The files
-//! of the engine have one version. A start writes the identity back in the current
+//! Formats 3 to 8 only added fields, which have defaults. So did version 2 of backup archives. The engine
+//! migrates its own files. A start writes the identity back in the current
 //! [format](crate::cluster::identity::FORMAT).
 
 mod identity;

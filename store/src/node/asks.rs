@@ -1,7 +1,6 @@
 //! Handles the requests of other nodes.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,8 +14,8 @@ use crate::cluster::topology::Topology;
 use crate::peer::frame::{Hello, OUTDATED};
 use crate::peer::grace::Entered;
 use crate::peer::message::{
-    Answer, Ask, Done, Holdings, OwnCopy, ReplicaUpdate, ReplicaWrite, Request, TellHoldings,
-    Updated,
+    Answer, Ask, Done, Holdings, KeyRange, OwnCopy, ReplicaUpdate, ReplicaWrite, Request,
+    TellHoldings, Updated,
 };
 use crate::peer::{Asker, Handler};
 use crate::replication::anti_entropy::Answers;
@@ -36,9 +35,6 @@ pub(super) struct Asks {
     pub(super) settling: Arc<Settling>,
     pub(super) identity: Arc<IdentityFile>,
     pub(super) maps: Arc<Maps>,
-    /// The longest request deadline, in milliseconds, of this node and all members that have
-    /// connected to it.
-    pub(super) deadline_ms: AtomicU64,
 }
 
 impl Handler for Asks {
@@ -67,7 +63,7 @@ impl Handler for Asks {
         if let Some(refusal) = hello.refusal(&self.cluster, me, &others) {
             return Some(refusal);
         }
-        self.deadline_ms.fetch_max(hello.deadline_ms, Ordering::Relaxed);
+        self.coordinator.replica.note_deadline(Duration::from_millis(hello.deadline_ms));
         self.is_outdated(&hello.from, hello.born).then(|| {
             format!(
                 "{OUTDATED}its data directory is from before `{}` was removed from the cluster, \
@@ -245,9 +241,11 @@ impl Asks {
             topology: self.identity.topology().digest(),
             misplaced,
             hint_age_ms: hints.oldest_copy().map(age_ms),
-            is_complete: replica.is_whole(),
+            is_complete: replica.is_whole() && !replica.is_repairing(),
+            // Read after the misplaced records, which a loss makes fewer.
+            lost: KeyRange::list(&replica.lost_ranges().0),
             is_settled: misplaced == 0 && self.identity.state() == State::Settled,
-            deadline_ms: self.deadline_ms.load(Ordering::Relaxed),
+            deadline_ms: replica.longest_deadline().as_millis() as u64,
             changes,
             exchanges_age_ms: replica.exchanges_age().map(age_ms),
             adopted_ms: self.maps.adopted_age().map(|age| age.as_millis() as u64),

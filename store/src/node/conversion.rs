@@ -55,7 +55,7 @@ pub(super) async fn convert_from(
             (bytes, is_changed) = (0, true);
         }
         let Some((last, _)) = page.last() else { break };
-        from = layout::after(last);
+        from = layout::key_after(last);
         for (place, value) in page {
             bytes += place.len() + value.len();
             let Some(entry) = Entry::decode(place, value)? else { continue };
@@ -173,7 +173,7 @@ impl Conversion<'_> {
             loop {
                 let page = engine.scan(&from, PAGE)?;
                 let Some((last, _)) = page.last() else { return Ok(()) };
-                from = layout::after(last);
+                from = layout::key_after(last);
                 for (place, value) in page {
                     if let Some(entry) = Entry::decode(place, value)?
                         && self.needs_copy(&entry)

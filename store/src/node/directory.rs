@@ -13,6 +13,7 @@ use crate::cluster::topology::Topology;
 use crate::config::{Config, Limits, Sync};
 use crate::migration;
 use crate::replication::catch_up::{CatchUp, Gap};
+use crate::replication::coordinator::Coordinator;
 use crate::replication::layout;
 use crate::replication::merkle::Bucket;
 use crate::replication::replica::ReplicaError;
@@ -155,6 +156,12 @@ pub(super) fn holds_any(engine: &dyn Engine, keyspace: &str) -> bool {
 /// What the node must receive before it answers all reads, and before it has caught up.
 pub(super) fn catch_up(identity: &Identity, limits: Limits, placement: &Placement) -> CatchUp {
     catch_up_since(identity, limits, placement, Duration::ZERO)
+}
+
+/// Makes a running node catch up from now on.
+pub(super) fn restart_catch_up(identity: &Identity, coordinator: &Coordinator) {
+    let Coordinator { replica, placement, limits, .. } = coordinator;
+    replica.catch_up_anew(catch_up_since(identity, *limits, &placement.get(), replica.age()));
 }
 
 /// [`catch_up`] for a node that uses its topology `since` this time after its start.

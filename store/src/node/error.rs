@@ -52,6 +52,7 @@ pub enum StartError {
 fn way_on(source: &ReplicaError) -> &'static str {
     match source {
         ReplicaError::Engine(EngineError::Damaged { .. })
+        | ReplicaError::CorruptDirectory(_)
         | ReplicaError::Damaged(_)
         | ReplicaError::Unreadable { .. } => {
             ". If other nodes have replicas of its keys, start it with an empty directory: it \

@@ -88,7 +88,7 @@ impl Figures {
     }
 
     /// Metrics about connections to other nodes, and about data held for them.
-    fn others(&self) -> [Metric; 6] {
+    fn others(&self) -> [Metric; 8] {
         let Coordinator { peers, hints, late, replica, .. } = &*self.coordinator;
         let ((kept, bytes), others) = (hints.kept(), peers.nodes());
         let connected = Metric::gauge(
@@ -139,6 +139,18 @@ impl Figures {
             )
             .reads(replica.misplaced())
             .shown(Section::Replication, "misplaced_records"),
+            Metric::gauge(
+                "schism_lost_ranges",
+                "Key ranges that corruption has taken from this node, which refuses reads of them.",
+            )
+            .reads(replica.lost_ranges().0.len())
+            .shown(Section::Replication, "lost_ranges"),
+            Metric::gauge(
+                "schism_unrepairable_ranges",
+                "Lost key ranges of which too few replicas are intact; an operator must accept the loss.",
+            )
+            .reads(replica.remaining_losses().unrepairable.len())
+            .shown(Section::Replication, "unrepairable_ranges"),
         ]
     }
 }

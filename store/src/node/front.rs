@@ -19,9 +19,9 @@ use futures_util::future::{BoxFuture, join_all};
 use futures_util::{FutureExt, StreamExt, stream};
 use smallvec::SmallVec;
 
+use super::fail_stop;
 use super::info::Info;
 use super::maps::Maps;
-use super::{fail_stop, repair};
 use crate::bug::Bug;
 use crate::client::command::{Command, Keys, Pairs, Touched};
 use crate::client::resp::Reply;
@@ -44,6 +44,7 @@ const WINDOW: usize = 64;
 pub(super) struct ClientHandler {
     pub(super) coordinator: Arc<Coordinator>,
     pub(super) anti_entropy: Arc<AntiEntropy>,
+    pub(super) repairer: Arc<super::repairer::Repairer>,
     pub(super) backups: super::backup::Sessions,
     pub(super) info: Info,
     pub(super) requests: Arc<Requests>,
@@ -256,8 +257,8 @@ impl ClientHandler {
                 Ok(map) => text(format!("epoch {}", map.epoch)),
                 Err(why) => Reply::Error(format!("ERR {why}")),
             },
-            Command::KvRepair { node } => {
-                let reply = repair::repair(&self.anti_entropy, node).await;
+            Command::KvRepair(scope) => {
+                let reply = self.repair(scope).await;
                 if let Reply::Error(error) = &reply {
                     self.requests.count_error(error);
                 }

@@ -121,6 +121,8 @@ pub(super) enum End {
     Failed(String),
     /// It must reopen its directory to use this map.
     Reopen(Box<ClusterMap>),
+    /// It must reopen its directory, because only a start removes this corruption.
+    Corrupt,
 }
 
 impl Maps {
@@ -228,7 +230,7 @@ impl Maps {
         }
     }
 
-    fn end(&self, why: End) {
+    pub(super) fn end(&self, why: End) {
         self.volatile().end.get_or_insert(why);
         self.has_ended.notify_waiters();
     }

@@ -13,11 +13,13 @@ use super::gate::Gate;
 use super::incarnation::Incarnation;
 use super::mismatched::Certainty;
 use super::settings::{Settings, own_entry};
-use super::{claim, directory, incarnation, maps, mismatched, seal};
+use super::{claim, corruption, directory, incarnation, maps, mismatched};
 use crate::bug::Bug;
 use crate::clock::Clock;
 use crate::cluster::current::CurrentPlacement;
-use crate::cluster::identity::{Identity, IdentityFile, State};
+use crate::cluster::identity::{
+    Identity, IdentityError, IdentityFile, ReadError, State, is_corrupt, read_text,
+};
 use crate::cluster::placement::Placement;
 use crate::cluster::ring::NodeId;
 use crate::config::{Config, Sync};
@@ -36,8 +38,11 @@ use crate::storage::engine::{Engine, EngineError};
 use crate::storage::lsm::vfs::Vfs;
 use crate::storage::lsm::{Completions, Lsm, Options};
 
+/// The name under which a corrupt `identity.yaml` is kept.
+const CORRUPT_IDENTITY: &str = "corrupt-identity.yaml";
+
 /// Reads the identity of the directory; `None` if it has none. Touches nothing unless
-/// there are data files without `identity.yaml`.
+/// there are data files without an intact `identity.yaml`.
 ///
 /// # Errors
 ///
@@ -46,15 +51,31 @@ pub(super) async fn identity(
     config: &Config,
     disk: Arc<dyn Vfs>,
 ) -> Result<Option<Identity>, ReplicaError> {
-    let mut found = migration::read_identity(disk.clone(), &config.data)?;
+    let text = read_text(disk.clone(), &config.data)?;
+    let stored = match migration::read_identity(disk.clone(), &config.data) {
+        Err(ReadError::Identity(IdentityError::Unreadable(_))) => None,
+        stored => stored?,
+    };
+    let mut found =
+        stored.filter(|_| text.as_ref().is_some_and(|it| !is_corrupt(it, &config.cluster)));
     if found.is_none() && disk.open(&config.data.join("MANIFEST")).is_ok() {
         let engine = engine(config, disk).await?;
         found = migration::read_spare_identity(&*engine)?;
+        found.iter().try_for_each(|identity| directory::check_owner(identity, config))?;
+        if let Some(text) = &text {
+            engine
+                .tree()
+                .with_directory(|it| it.publish(&it.path().join(CORRUPT_IDENTITY), text))?;
+        }
+        if text.is_some() && found.is_none() && claim::load(&*engine, layout::BORN)?.is_some() {
+            return Err(ReplicaError::CorruptDirectory("identity.yaml"));
+        }
         engine.close()?;
         if let Some(identity) = &mut found {
             identity.restored = true;
+            let problem = if text.is_some() { "corrupt" } else { "missing" };
             tracing::warn!(
-                "identity.yaml is missing: the node uses its spare copy, and catches up with the other replicas"
+                "identity.yaml is {problem}: the node uses its spare copy, and catches up with the other replicas"
             );
         }
     }
@@ -62,12 +83,20 @@ pub(super) async fn identity(
     Ok(found)
 }
 
+/// The options of the storage engine.
+pub(super) fn options(config: &Config) -> Options {
+    let period_ms = config.limits.scrub_period_ms;
+    Options {
+        sync: sync_mode(config),
+        guests_sync: config.members.len() == 1,
+        scrub_period: (period_ms > 0).then(|| Duration::from_millis(period_ms)),
+        ..Options::for_memtable(config.limits.memtable_bytes)
+    }
+}
+
 /// Opens the storage engine, which creates and locks the data directory.
 pub(super) async fn engine(config: &Config, disk: Arc<dyn Vfs>) -> Result<Arc<Lsm>, ReplicaError> {
-    let (memtable_bytes, guests_sync) = (config.limits.memtable_bytes, config.members.len() == 1);
-    let options =
-        Options { sync: sync_mode(config), guests_sync, ..Options::for_memtable(memtable_bytes) };
-    let path = config.data.clone();
+    let (path, options) = (config.data.clone(), options(config));
     let opened = tokio::task::spawn_blocking(move || Lsm::open_on(disk, &path, options)).await;
     let engine = Arc::new(opened.map_err(|_| EngineError::Closed("opening it panicked".into()))??);
     if config.sync == Sync::Always {
@@ -106,13 +135,8 @@ pub(super) async fn coordinator(
     let me = placement.me().clone();
     let stored_boot = claim::load(&**engine, layout::BOOT)?;
     if let Some(identity) = &mut settings.found {
+        corruption::check_losses(file, identity, engine)?;
         directory::check_files(identity, engine, sync_mode(config))?;
-        if seal::has_lost_writes(&config.data, engine) {
-            tracing::warn!(
-                "the log has lost durable writes: the node catches up with the other replicas"
-            );
-            identity.distrust();
-        }
     }
     let last_boot = settings.found.as_ref().map_or(0, |identity| identity.boot);
     // The files of a copy may be from different times.
@@ -126,6 +150,7 @@ pub(super) async fn coordinator(
     let is_confirmed = settings.map.is_some()
         || (settings.found.is_none() && settings.certainty == Certainty::Confirmed);
     let (file, identity) = directory::enter(config, engine, topology, settings, life).await?;
+    let lost = corruption::lost_ranges(engine.tree(), &placement.get())?;
     let stats = Arc::new(Stats::default());
     let file = Arc::new(file);
     let gate = Arc::new(Gate::new(config, &file, clock.clone()));
@@ -137,9 +162,11 @@ pub(super) async fn coordinator(
     let catch_up = directory::catch_up(&identity, config.limits, &placement.get());
     let replica = replica.with_clock(clock.clone()).catching_up(catch_up);
     replica.set_deadline(Duration::from_millis(config.limits.deadline_ms));
+    replica.start_with_losses(&lost);
     let is_settled = identity.state == State::Settled;
     let hints =
         Hints::open(engine.clone(), stats.clone(), placement.clone(), &config.limits, is_settled)?;
+    hints.report_loss(|_| lost.overlaps(&(layout::hints_start()..layout::hints_end())));
     // No replica would take these.
     hints.discard(|hint| hint.record.kind() != Kind::of(&placement.home(&hint.key).settings));
     let view = Arc::new(View::new(me, life.boot, others));

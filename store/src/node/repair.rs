@@ -1,20 +1,48 @@
 //! `KV.REPAIR`: compares with other replicas, and replies when that is finished.
 
+use super::front::ClientHandler;
+use crate::client::command::RepairScope;
 use crate::client::resp::Reply;
 use crate::cluster::ring::NodeId;
-use crate::replication::anti_entropy::{AntiEntropy, Repair, Tally};
+use crate::replication::anti_entropy::{Repair, Tally};
+use crate::replication::replica::ReplicaError;
 
-/// Compares with the node `name`, or with every other replica.
-pub(super) async fn repair(anti_entropy: &AntiEntropy, name: Option<String>) -> Reply {
-    let mut others = anti_entropy.replicas();
-    if let Some(name) = name {
+impl ClientHandler {
+    pub(super) async fn repair(&self, scope: RepairScope) -> Reply {
+        let mut others = self.anti_entropy.replicas();
+        let RepairScope::With(name) = scope else {
+            let repair = self.repair_all(others, scope == RepairScope::AcceptLoss).await;
+            return repair.map_or_else(|why| Reply::Error(format!("UNREPAIRED {why}")), reply);
+        };
         others.retain(|other| other.as_str() == name);
         if others.is_empty() {
             let known: String = name.chars().take(NodeId::LEN_MAX).collect();
             return Reply::Error(format!("ERR no other replica is called '{known}'"));
         }
+        reply(self.anti_entropy.repair(others).await)
     }
-    reply(anti_entropy.repair(others).await)
+
+    /// Verifies the files first, because the trees are built from a summary and cover corrupt records too.
+    async fn repair_all(&self, others: Vec<NodeId>, accepts_loss: bool) -> Result<Repair, String> {
+        let replica = &self.coordinator.replica;
+        self.repairer.verify().await?;
+        if replica.is_repairing() {
+            // An earlier exchange would not count.
+            tokio::time::sleep(replica.longest_deadline()).await;
+        }
+        let repair = self.anti_entropy.repair(others).await;
+        self.repairer.step(accepts_loss).await.map_err(|error| error.to_string())?;
+        let remaining = replica.remaining_losses();
+        let awaited: Vec<&str> = remaining.awaited.iter().map(NodeId::as_str).collect();
+        if !awaited.is_empty() {
+            return Err(format!("keys that corruption has taken wait for {}", awaited.join(", ")));
+        }
+        if remaining.unrepairable.is_empty() {
+            Ok(repair)
+        } else {
+            Err(ReplicaError::Unrepairable.to_string())
+        }
+    }
 }
 
 /// The result with each node, or the errors.

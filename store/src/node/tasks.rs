@@ -1,7 +1,6 @@
 //! The background tasks of a node.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -82,7 +81,6 @@ pub(super) fn begin(
         settling: settling.clone(),
         identity: anti_entropy.identity.clone(),
         maps: maps.clone(),
-        deadline_ms: AtomicU64::new(limits.deadline_ms),
     });
     loops.spawn(listen_with(
         peers.transport().clone(),

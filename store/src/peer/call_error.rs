@@ -29,9 +29,10 @@ impl CallError {
         matches!(self, CallError::NotConnected | CallError::Overloaded)
     }
 
-    /// Whether the other node refused a read because it may lack data: see
-    /// [`CatchUp`](crate::replication::catch_up::CatchUp).
-    pub fn is_catching_up(&self) -> bool {
-        matches!(self, CallError::Refused(why) if why.starts_with("CATCHINGUP "))
+    /// Whether the other node refused a read because it may lack data: it
+    /// [catches up](crate::replication::catch_up), or has [lost](crate::replication::range_repair) the key.
+    pub fn lacks_data(&self) -> bool {
+        let is_reason = |why: &str| why.starts_with("CATCHINGUP ") || why.starts_with("CORRUPT ");
+        matches!(self, CallError::Refused(why) if is_reason(why))
     }
 }

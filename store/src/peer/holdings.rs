@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use super::ranges::KeyRange;
+
 /// See [`Ask::Holdings`](super::message::Ask::Holdings).
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct TellHoldings {
@@ -58,4 +60,7 @@ pub struct Holdings {
     /// started with it.
     #[prost(uint64, optional, tag = "10")]
     pub adopted_ms: Option<u64>,
+    /// The ranges in which it has lost records to corruption, misplaced ones included.
+    #[prost(message, repeated, tag = "11")]
+    pub lost: Vec<KeyRange>,
 }

@@ -17,6 +17,8 @@ pub use scan::{ScanPage, ScanRequest};
 pub use super::ballots::{AskVote, TellMap, TellVote};
 pub use super::copies::{AskCopies, Copies};
 pub use super::holdings::{Holdings, TellHoldings};
+pub use super::ranges::KeyRange;
+pub use super::roots::{Roots, TreeRoot};
 pub use super::status::{Introduction, RosterEntry, Status};
 pub use super::update::ReplicaUpdate;
 
@@ -313,28 +315,6 @@ pub struct Updated {
     /// The context after the update.
     #[prost(bytes = "bytes", tag = "1")]
     pub context: Bytes,
-}
-
-/// See [`Answer::Roots`].
-#[derive(Clone, PartialEq, prost::Message)]
-pub struct Roots {
-    /// The trees in ascending order of their names.
-    #[prost(message, repeated, tag = "1")]
-    pub trees: Vec<TreeRoot>,
-    /// The node has never forgotten a tombstone with a counter above this.
-    #[prost(uint64, tag = "2")]
-    pub floor: u64,
-}
-
-/// One tree and its root.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
-pub struct TreeRoot {
-    /// `keyspace/n1,n2,n3`.
-    #[prost(string, tag = "1")]
-    pub tree: String,
-    /// Its root.
-    #[prost(fixed64, tag = "2")]
-    pub root: u64,
 }
 
 /// See [`Answer::Children`].

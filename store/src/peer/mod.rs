@@ -35,6 +35,8 @@ pub mod message;
 mod outbox;
 mod peers;
 mod pending;
+mod ranges;
+mod roots;
 mod status;
 #[doc(hidden)]
 pub mod traffic;

@@ -18,8 +18,9 @@ use tokio::sync::oneshot;
 
 use crate::bug::Bug;
 use crate::cluster::current::CurrentPlacement;
-use crate::cluster::ring::NodeId;
-use crate::config::Limits;
+use crate::cluster::placement::KeyspaceId;
+use crate::cluster::ring::{NodeId, Token};
+use crate::config::{Limits, Quorum};
 use crate::events::Mechanism;
 use crate::mark::Mark;
 use crate::metrics::stats::Stats;
@@ -27,6 +28,7 @@ use crate::replication::hint::{Acknowledged, Hint, HintId};
 use crate::replication::layout;
 use crate::replication::version::{RECORD_BYTES, Record, SiblingLimit};
 use crate::storage::engine::{Batch, Done, Engine, EngineError, Refused};
+use crate::storage::lsm::KeyRanges;
 
 use kept::Kept;
 pub use replay::run;
@@ -222,6 +224,31 @@ impl Hints {
         let mut kept = self.lock();
         for place in kept.discard(&*self.engine, unwanted) {
             self.remove(place);
+        }
+    }
+
+    /// Drops the hints that corruption has taken from the `lost` ranges.
+    pub(crate) fn discard_lost(&self, lost: &KeyRanges) {
+        let keyspaces = self.lock().discard_lost(&*self.engine, lost);
+        if !keyspaces.is_empty() {
+            tracing::warn!(hints = keyspaces.len(), "dropped hints that were corrupt");
+            self.stats.hints_dropped.add_all(keyspaces.len() as u64);
+            self.report_loss(|keyspace| keyspaces.contains(&keyspace));
+        }
+    }
+
+    /// Reports a possible loss of writes if one of the keyspaces that `may_have_lost` hints has sloppy quorums.
+    pub(crate) fn report_loss(&self, may_have_lost: impl Fn(KeyspaceId) -> bool) {
+        let placement = self.placement.now();
+        let sloppy = placement.homes_at(Token(0)).filter(|it| it.settings.quorum == Quorum::Sloppy);
+        let names: Vec<&str> =
+            sloppy.filter(|it| may_have_lost(it.keyspace_id)).map(|it| &*it.keyspace).collect();
+        if !names.is_empty() {
+            self.stats.hint_losses.add();
+            tracing::error!(
+                keyspaces = names.join(", "),
+                "possible loss of writes: corruption has taken hints that a sloppy quorum may have counted"
+            );
         }
     }
 

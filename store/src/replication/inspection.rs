@@ -84,7 +84,8 @@ impl KeyState {
                 replicas: names(home.owners.all()),
                 fallbacks: names(&home.stand_ins),
             },
-            catching_up: home.is_mine && replica.answers(&home).is_err(),
+            catching_up: home.is_mine
+                && replica.answers(&home).and(replica.check_intact(&home, key)).is_err(),
             record: replica.get(&home, key)?.map(describe),
             hints: hints.owners().iter().filter_map(hint_for).collect(),
         })

@@ -33,7 +33,7 @@ pub(crate) fn pages(
         let mut pairs = engine.scan(&from, PAGE)?;
         pairs.retain(|(place, _)| *place < layout::data_end());
         let Some((last, _)) = pairs.last() else { return Ok(None) };
-        from = layout::after(last);
+        from = layout::key_after(last);
         pairs.into_iter().map(|pair| decode(placement, pair)).collect::<Result<_, _>>().map(Some)
     };
     std::iter::from_fn(move || next_page().transpose())

@@ -23,11 +23,15 @@
 //! A directory records its [`VERSION`]. A node refuses to start with another one, because its
 //! records would never be found.
 
+use std::ops::{Range, RangeInclusive};
+
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use smallvec::SmallVec;
 
 use crate::cluster::ring::Token;
 use crate::replication::merkle::Bucket;
+use crate::storage::lsm::KeyRanges;
+pub use crate::storage::lsm::key_after;
 
 const CHUNK: u8 = b'c';
 const DATA: u8 = b'd';
@@ -53,6 +57,9 @@ pub(crate) const SUMMARY: &str = "summary";
 pub(crate) const LOAD: &str = "load";
 /// Name of the entry with the version of the layout.
 pub const LAYOUT: &str = "layout";
+
+/// The entries of metadata that cannot be derived from anything else.
+pub const IRREPLACEABLE: [&str; 5] = [LAYOUT, BOOT, BORN, GENERATION, FLOOR];
 
 /// The storage key of a record, for lookups; most fit inline without an allocation.
 pub type Place = SmallVec<u8, 64>;
@@ -102,6 +109,36 @@ pub fn keyspace_end(keyspace: &str) -> Bytes {
     end.into()
 }
 
+/// The storage keys of the records of these buckets.
+pub fn bucket_range(keyspace: &str, buckets: &RangeInclusive<Bucket>) -> Range<Bytes> {
+    let next = buckets.end().0.checked_add(1);
+    let end = next.map_or_else(|| keyspace_end(keyspace), |it| bucket_start(keyspace, Bucket(it)));
+    bucket_start(keyspace, *buckets.start())..end
+}
+
+/// The storage keys of the records of `keyspace`.
+pub fn keyspace_range(keyspace: &str) -> Range<Bytes> {
+    bucket_range(keyspace, &(Bucket(0)..=Bucket(u16::MAX)))
+}
+
+/// The buckets of `keyspace` whose records may have storage keys in `range`.
+pub fn buckets_in(keyspace: &str, range: &Range<Bytes>) -> Option<RangeInclusive<Bucket>> {
+    let all = keyspace_range(keyspace);
+    let (start, end) = (range.start.clone().max(all.start), range.end.clone().min(all.end));
+    // The bounds need not be keys, and may end within the number of a bucket.
+    let last_bucket_where = |is_before: &dyn Fn(Bytes) -> bool| {
+        let bits = (0..u16::BITS).rev().map(|bit| 1 << bit);
+        let fits = |it: &u16| is_before(bucket_start(keyspace, Bucket(*it)));
+        Bucket(bits.fold(0, |found, bit| Some(found | bit).filter(fits).unwrap_or(found)))
+    };
+    (start < end).then(|| last_bucket_where(&|it| it <= start)..=last_bucket_where(&|it| it < end))
+}
+
+/// The storage keys of all records and hints.
+pub fn contents() -> KeyRanges {
+    [data_start()..data_end(), hints_start()..hints_end()].into()
+}
+
 /// The bucket and the client's key of a stored record of `keyspace`; `None` for other entries.
 pub fn data_key(keyspace: &str, stored: &Bytes) -> Option<(Bucket, Bytes)> {
     let mut tail = rest(DATA, keyspace, stored)?;
@@ -143,14 +180,6 @@ pub fn meta(name: &str) -> Bytes {
     stored.put_u8(META);
     stored.put_slice(name.as_bytes());
     stored.freeze()
-}
-
-/// The smallest storage key greater than `stored`.
-pub fn after(stored: &[u8]) -> Bytes {
-    let mut next = BytesMut::with_capacity(stored.len() + 1);
-    next.put_slice(stored);
-    next.put_u8(0);
-    next.freeze()
 }
 
 fn named(kind: u8, name: &str, tail: &[&[u8]]) -> Bytes {
@@ -215,6 +244,6 @@ mod tests {
     fn hints_lie_in_the_order_they_were_taken() {
         let taken = [0, 1, 255, 256, u64::MAX].map(|sequence| hint("n2", sequence));
         assert!(taken.is_sorted());
-        assert!(after(&taken[3]) > taken[3] && after(&taken[3]) < taken[4]);
+        assert!(key_after(&taken[3]) > taken[3] && key_after(&taken[3]) < taken[4]);
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod keyspace_scan;
 pub mod layout;
 pub mod merkle;
 pub mod quorum;
+pub mod range_repair;
 pub mod replica;
 pub mod request;
 pub(crate) mod scan;

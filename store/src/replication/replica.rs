@@ -31,10 +31,12 @@ mod forgetting;
 mod intake;
 mod listing;
 mod loading;
+mod losses;
 mod misplaced;
 mod overwriting;
 mod plant;
 mod purging;
+mod recount;
 mod replacing;
 mod scanning;
 mod serving;
@@ -49,7 +51,9 @@ mod walk;
 pub use error::ReplicaError;
 pub(crate) use intake::Source;
 pub use listing::{Listed, Page};
+pub(crate) use losses::Dismissal;
 pub(crate) use overwriting::{Overwrite, WriteReceiver};
+pub use recount::next_rewrite;
 pub use replacing::ReadAhead;
 pub(crate) use summary::{StoredSummary, Summarizer};
 pub use trees::Trees;
@@ -75,6 +79,7 @@ use crate::replication::version::{
 use crate::storage::engine::{Batch, EngineError};
 
 use intake::Intake;
+use losses::LossState;
 use shared::{Flight, Shared, stripe_of};
 use standing::CatchUpState;
 use step::Step;
@@ -85,13 +90,14 @@ const STRIPES: usize = 1024;
 
 /// The records that this node holds.
 pub struct Replica {
-    actor: Actor,
+    actor: arc_swap::ArcSwap<Actor>,
     /// The longest record a sibling update may make, in bytes.
     record_bytes: usize,
     placement: CurrentPlacement,
     /// For the times in server vectors; dots need no clock.
     clock: Arc<dyn Clock>,
     standing: CatchUpState,
+    losses: LossState,
     pub(super) proposals: Queues,
     pub(super) fallback_actors: arc_swap::ArcSwap<FallbackActors>,
     intake: Mutex<Intake>,
@@ -105,23 +111,33 @@ impl Replica {
         Replica { clock, ..self }
     }
 
-    /// The stored record of `key`, in encoded form.
+    /// The stored record of `key` for a quorum, in encoded form: an error if it may be lost to corruption.
     pub fn get_encoded(&self, home: &Home, key: &[u8]) -> Result<Option<Bytes>, ReplicaError> {
+        let stored = self.read_intact(&layout::place(&home.keyspace, Token::of(key), key))?;
+        Ok(self.unless_uncovered(stored))
+    }
+
+    /// [`Replica::get_encoded`], decoded and with its encoding.
+    pub fn copy(&self, home: &Home, key: &[u8]) -> Result<Option<Encoded>, ReplicaError> {
+        Ok(self.get_encoded(home, key)?.map(Encoded::read).transpose()?)
+    }
+
+    /// What is stored for `key`, which in a lost range may be less than this node has acknowledged.
+    pub fn get(&self, home: &Home, key: &[u8]) -> Result<Option<Record>, ReplicaError> {
+        Ok(self.stored(home, key)?.map(Encoded::read).transpose()?.map(Encoded::into_record))
+    }
+
+    fn stored(&self, home: &Home, key: &[u8]) -> Result<Option<Bytes>, ReplicaError> {
         let stored = self.shared.engine.get(&layout::place(&home.keyspace, Token::of(key), key))?;
+        Ok(self.unless_uncovered(stored))
+    }
+
+    /// Implements [`Bug::ExpiryUncoversValue`].
+    fn unless_uncovered(&self, stored: Option<Bytes>) -> Option<Bytes> {
         let is_expired = |stored: &Bytes| {
             Record::decode(stored).is_ok_and(|it| it.has_value() && it.is_reapable(self.now_ms()))
         };
-        Ok(stored.filter(|it| !(Bug::ExpiryUncoversValue.is_planted() && is_expired(it))))
-    }
-
-    /// The stored record of `key`, decoded.
-    pub fn get(&self, home: &Home, key: &[u8]) -> Result<Option<Record>, ReplicaError> {
-        Ok(self.copy(home, key)?.map(Encoded::into_record))
-    }
-
-    /// The stored record of `key`, with its encoding.
-    pub fn copy(&self, home: &Home, key: &[u8]) -> Result<Option<Encoded>, ReplicaError> {
-        Ok(self.get_encoded(home, key)?.map(Encoded::read).transpose()?)
+        stored.filter(|it| !(Bug::ExpiryUncoversValue.is_planted() && is_expired(it)))
     }
 
     /// Prefetches keys that are about to be read or written; worthwhile only for several.
@@ -210,7 +226,7 @@ impl Replica {
         let next = |own: Option<Encoded>| {
             let own = own.map(Encoded::into_record);
             own.as_ref().map_or(Ok(()), |own| own_kind(home, own.kind()))?;
-            let (actor, wall_micros) = (&self.actor, self.clock.micros());
+            let (actor, wall_micros) = (&self.actor(), self.clock.micros());
             let floor = self.floor();
             let write = Write { context, actor, floor, wall_micros, value };
             let written = write.over(own, &home.settings, self.record_bytes);
@@ -219,6 +235,11 @@ impl Replica {
             Ok((Some(record.clone()), (record, context)))
         };
         self.change(home, key, next, done);
+    }
+
+    /// The actor that numbers new writes.
+    fn actor(&self) -> Actor {
+        Actor::clone(&self.actor.load())
     }
 
     /// The wall-clock time in microseconds.
@@ -298,6 +319,7 @@ impl Replica {
             Some(at) => Ok(stripe[at].held.clone()),
             None => self.shared.durable_copy(&place),
         };
+        let own = self.losses.check_writable(&place).and(own);
         let made = own.and_then(|own| Ok((next(own.clone())?, own)));
         let ((held, beside), own) = match made {
             Ok(made) => made,

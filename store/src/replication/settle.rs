@@ -61,8 +61,8 @@ impl Settling {
         let hints_taken = self.stats.hints_taken.get();
         // A misplaced record counts as a hint, because it will be sent to other nodes and may be
         // older than a tombstone. So does any record of a removed member, until the cluster has
-        // settled without it.
-        let unsettled = u64::from(self.identity.is_changed());
+        // settled without it. Nor is anything forgotten while a replica fetches what corruption has taken.
+        let unsettled = u64::from(self.identity.is_changed() || self.replica.is_repairing());
         let hints_kept = self.hints.pending() as u64 + self.replica.misplaced() + unsettled;
         let calm = Calm { hints_kept, hints_taken, boot: self.boot };
         // Nodes begin to process our messages in the order in which they arrive, also over a new

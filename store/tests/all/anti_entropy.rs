@@ -137,7 +137,7 @@ fn root(tree: &str) -> TreeRoot {
 
 #[tokio::test]
 async fn nonsense_ends_a_session_with_a_word_about_it() {
-    let roots = |trees: Vec<TreeRoot>| Some(Ok(Answer::Roots(Roots { trees, floor: 0 })));
+    let roots = |trees: Vec<TreeRoot>| Some(Ok(Answer::Roots(Roots { trees, ..Roots::default() })));
     let told = lied_to(|ask| matches!(ask, Ask::Roots(_)).then(|| roots(vec![]))?).await;
     let without = |tree: &str| {
         Err(format!(

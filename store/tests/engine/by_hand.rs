@@ -18,8 +18,7 @@ pub(super) const DIRECTORY: &str = "/data";
 
 /// Options without backpressure: a test that runs flushes itself would otherwise wait for ever.
 pub(super) fn by_hand(sync: Sync) -> Options {
-    let never = Bound { slow: usize::MAX - 1, stop: usize::MAX };
-    Options { bounds: Bounds { frozen: never, level0: never, ..Bounds::default() }, ..tiny(sync) }
+    Options { bounds: Bounds::NONE, ..tiny(sync) }
 }
 
 pub(super) fn open_by_hand(disk: &ModelDisk, options: Options) -> Result<Tree, EngineError> {

@@ -1,14 +1,14 @@
-//! A damaged block makes only its own keys unreadable, until they are repaired.
+//! A damaged block makes only its own keys unreadable, until a rewrite records them as lost.
 //!
 //! ```text
-//! bit flips -> reads of its range fail -> damaged() returns the range -> keys rewritten -> release -> merged away
+//! bit flips -> a read or the scrub finds it -> rewrite -> its keys are absent, and in the losses
 //! ```
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use store::storage::lsm::vfs::{ModelDisk, Vfs};
-use store::storage::lsm::{DamagedRange, Tree};
+use store::storage::lsm::vfs::{ModelDisk, Remains, Vfs};
+use store::storage::lsm::{DamagedRange, KeyRanges, Losses, Tree, set_aside};
 
 use super::by_hand::*;
 use super::*;
@@ -106,7 +106,7 @@ fn only_the_keys_of_a_damaged_block_fail_and_they_are_offered_for_repair() {
 }
 
 #[test]
-fn merges_leave_a_damaged_table_out_and_a_repaired_block_is_merged_away() {
+fn merges_leave_a_damaged_table_out_until_it_is_rewritten() {
     let disk = ModelDisk::new();
     let (tree, mut map) = merged(&disk);
     let path = flip(&disk);
@@ -122,29 +122,247 @@ fn merges_leave_a_damaged_table_out_and_a_repaired_block_is_merged_away() {
     assert_eq!(unreadable(&tree, &map, &path), Vec::<Bytes>::new(), "newer values hide it");
     let damaged = tree.damaged();
     assert!(lost.iter().all(|key| covers(&damaged[0], key)));
-    // The loop above has rewritten all keys of the range.
-    for range in &damaged {
-        tree.release(range);
-    }
+    let rewrite = tree.begin_rewrite().unwrap().unwrap();
+    assert!(lost.iter().all(|key| !rewrite.loses(key)), "they have newer values");
+    rewrite.finish().unwrap();
     merge_all(&tree).unwrap();
-    require_mended(&tree, &disk, &path, &map);
+    require_repaired(&tree, &disk, &path, &map);
+}
+
+/// Rewrites all tables that are known to be damaged.
+fn rewrite_all(tree: &Tree) -> Result<(), EngineError> {
+    while let Some(rewrite) = tree.begin_rewrite()? {
+        rewrite.finish()?;
+    }
+    Ok(())
+}
+
+/// Four tables above each other, each of which overwrites or removes every second key that is left.
+fn layered() -> (ModelDisk, Map) {
+    let (disk, mut map) = (ModelDisk::new(), Map::new());
+    let tree = open_by_hand(&disk, Options { memtable_bytes: 1 << 20, ..options() }).unwrap();
+    for step in [1, 2, 4, 8] {
+        let value = |number| {
+            (step == 1 || number % 3 > 0).then(|| format!("{step}-{number}-abcdefghij").into())
+        };
+        let batch =
+            Batch { entries: (0..KEYS).step_by(step).map(|it| (key(it), value(it))).collect() };
+        map = with(&map, &batch);
+        tree.commit(batch).unwrap();
+        tree.freeze().unwrap();
+        tree.flush_one().unwrap();
+    }
+    tree.finish().unwrap();
+    (disk, map)
+}
+
+fn tables(disk: &ModelDisk) -> Vec<(PathBuf, Vec<u8>)> {
+    let is_table = |path: &Path| path.to_str().unwrap().starts_with("/data/table-");
+    disk.files().into_iter().filter(|(path, _)| is_table(path)).collect()
+}
+
+/// Checks that each key has its right value, or is absent and lost. Returns those that are gone.
+fn missing_keys(tree: &Tree, map: &Map, case: &str) -> Vec<Bytes> {
+    let is_missing = |key: &Bytes| {
+        let found = tree.get(key).unwrap_or_else(|error| panic!("{case}: {error}"));
+        let is_right = found.as_ref() == map.get(key);
+        let is_lost = found.is_none() && tree.losses().ranges.contains(key);
+        assert!(is_right || is_lost, "{case}: {key:?} is {found:?}");
+        !is_right
+    };
+    (0..KEYS).map(key).filter(is_missing).collect()
 }
 
 #[test]
-fn a_table_that_nothing_else_would_merge_goes_when_it_is_released() {
+fn after_any_damage_of_tables_no_older_value_returns_and_each_missing_key_is_recorded() {
+    let (whole, map) = layered();
+    let tables = tables(&whole);
+    let bytes =
+        tables.iter().flat_map(|(path, bytes)| (0..bytes.len() as u64).map(move |at| (path, at)));
+    let mut losing = 0;
+    for (path, at) in test_size::sample(bytes) {
+        for mode in ["flip", "truncation", "flips in all tables"] {
+            let (disk, case) = (
+                ModelDisk::from_files(whole.files()),
+                format!("{mode} at {at} of {}", path.display()),
+            );
+            match mode {
+                "flip" => disk.flip_bit(path, 8 * at + at % 8),
+                "truncation" => disk.truncate(path, at),
+                _ => tables
+                    .iter()
+                    .for_each(|(path, bytes)| disk.flip_bit(path, 8 * (at % bytes.len() as u64))),
+            }
+            let tree = open_by_hand(&disk, options()).unwrap();
+            tree.scrub().unwrap();
+            assert!(!tree.damaged().is_empty(), "the scrub has missed the {case}");
+            rewrite_all(&tree).unwrap();
+            let missing = missing_keys(&tree, &map, &case);
+            assert!(mode != "flip" || missing.len() < KEYS / 5, "{case}: {missing:?}");
+            losing += usize::from(!missing.is_empty());
+            drop(tree);
+            let tree = open_by_hand(&disk, options()).unwrap();
+            merge_all(&tree).unwrap();
+            tree.scrub().unwrap();
+            assert_eq!((missing_keys(&tree, &map, &case), tree.damaged()), (missing, vec![]));
+        }
+    }
+    assert!(losing > test_size::scaled(1000), "{losing}");
+}
+
+#[test]
+fn a_power_loss_during_a_rewrite_leaves_the_damage_or_its_record() {
+    let (whole, map) = layered();
+    whole.flip_bit(&tables(&whole)[1].0, 8 * 20);
+    let repair = |disk: &ModelDisk| {
+        let tree = open_by_hand(disk, options())?;
+        tree.scrub().and_then(|()| rewrite_all(&tree)).map(|()| tree)
+    };
+    let undisturbed = ModelDisk::from_files(whole.files());
+    let missing = missing_keys(&repair(&undisturbed).unwrap(), &map, "no power loss");
+    assert!(
+        !missing.is_empty() && missing.iter().all(|key| key[4] % 2 == 0),
+        "the filter keeps {missing:?}"
+    );
+    assert_eq!(undisturbed.list(Path::new("/data/discarded")).unwrap().len(), 1);
+    for operation in 0..undisturbed.operations() {
+        let disk = ModelDisk::from_files(whole.files());
+        disk.cut_after(operation);
+        drop(repair(&disk));
+        for remains in test_size::sample(Remains::all()) {
+            let (tree, case) =
+                (repair(&disk.after_power_loss(remains)), format!("{operation}, {remains}"));
+            assert_eq!(missing_keys(&tree.expect(&case), &map, &case), missing);
+        }
+    }
+}
+
+#[test]
+fn a_tolerant_range_reads_all_keys_that_are_not_unknown() {
+    let (disk, mut map) = layered();
+    disk.flip_bit(&tables(&disk)[1].0, 8 * 20);
+    let snapshot = open_by_hand(&disk, options()).unwrap().snapshot();
+    let (mut range, mut read) = (snapshot.tolerant_range(b"").unwrap(), Map::new());
+    while let Some((key, value)) = range.pair() {
+        read.insert(Bytes::copy_from_slice(key), Bytes::copy_from_slice(value));
+        range.advance().unwrap();
+    }
+    assert_ne!(read, map, "older values show through");
+    for pairs in [&mut read, &mut map] {
+        pairs.retain(|key, _| !snapshot.unknown().contains(key));
+    }
+    assert!(read == map && map.len() > KEYS / 2, "{read:?}");
+}
+
+#[test]
+fn the_scrub_writes_a_corrupt_manifest_and_log_again_from_memory() {
+    for file in ["MANIFEST", "log-"] {
+        let (disk, mut map) = layered();
+        let tree = open_by_hand(&disk, options()).unwrap();
+        for value in ["first", "second"] {
+            map.insert(key(1), value.into());
+            tree.commit(batch(&[("key01", Some(value))])).unwrap();
+        }
+        tree.scrub().unwrap();
+        assert_eq!(tree.statistics().corruptions_found, 0);
+        disk.flip_bit(&Path::new(DIRECTORY).join(&names(&disk, file)[0]), 8 * 50);
+        assert!(open_by_hand(&ModelDisk::from_files(disk.files()), options()).is_err());
+        tree.scrub().unwrap();
+        while tree.flush_one().unwrap() {}
+        assert_eq!(tree.statistics().corruptions_found, 1);
+        let tree = open_by_hand(&ModelDisk::from_files(disk.files()), options()).unwrap();
+        assert_eq!(
+            (missing_keys(&tree, &map, file), &*tree.losses()),
+            (vec![], &Losses::default())
+        );
+    }
+}
+
+#[test]
+fn the_background_scrub_resumes_at_its_stored_position() {
+    let (disk, _) = layered();
+    let tables = tables(&disk);
+    let options = Options { scrub_period: Some(Duration::from_hours(1)), ..options() };
+    let scrubbed_bytes_before_damage = |files| {
+        let disk = ModelDisk::from_files(files);
+        disk.flip_bit(&tables[0].0, 8 * 20);
+        // No merge may find it first.
+        let shape = Shape { level0_trigger: 99, ..options.shape };
+        let options = Options { shape, ..options.clone() };
+        let engine = Lsm::open_on(Arc::new(disk), Path::new(DIRECTORY), options).unwrap();
+        let deadline = std::time::Instant::now() + TIMEOUT;
+        while engine.statistics().scrub_passes < 1 || engine.tree().damaged().is_empty() {
+            assert!(std::time::Instant::now() < deadline, "{:?}", engine.statistics());
+            std::thread::yield_now();
+        }
+        engine.close().unwrap();
+        engine.statistics().scrubbed_bytes
+    };
+    let one_pass = scrubbed_bytes_before_damage(disk.files());
+    let position = (Path::new(DIRECTORY).join("SCRUB"), [3_u64, 0].map(u64::to_le_bytes).concat());
+    // Tables 3 and 4 end the interrupted pass, and the next begins at once.
+    let resumed = scrubbed_bytes_before_damage([disk.files(), vec![position]].concat());
+    assert!(
+        resumed > (tables[2].1.len() + tables[3].1.len()) as u64 && resumed != one_pass,
+        "{resumed}"
+    );
+}
+
+#[test]
+fn a_corrupt_last_record_is_recorded_and_a_torn_one_is_not() {
     let disk = ModelDisk::new();
-    let (tree, mut map) = merged(&disk);
-    let path = flip(&disk);
-    let lost = unreadable(&tree, &map, &path);
-    let damaged = tree.damaged();
-    // Simulates an owner that no longer needs the keys of the block.
-    map.retain(|key, _| !lost.contains(key));
-    tree.release(&damaged[0]);
-    merge_all(&tree).unwrap();
-    require_mended(&tree, &disk, &path, &map);
-    drop(tree);
     let tree = open_by_hand(&disk, options()).unwrap();
-    require_mended(&tree, &disk, &path, &map);
+    tree.commit(batch(&[("key", Some(&"value".repeat(150)))])).unwrap();
+    let log = Path::new(DIRECTORY).join(&names(&disk, "log-")[0]);
+    let has_corrupt_tail = |change: &dyn Fn(&mut Vec<u8>)| {
+        let mut files = disk.files();
+        files.iter_mut().filter(|(path, _)| *path == log).for_each(|(_, bytes)| change(bytes));
+        let disk = ModelDisk::from_files(files);
+        assert_eq!(open_by_hand(&disk, options()).unwrap().get(b"key").unwrap(), None);
+        // It is still known after the tail is gone.
+        open_by_hand(&disk, options()).unwrap().losses().has_corrupt_tail
+    };
+    for at in test_size::sample(40..820) {
+        assert!(has_corrupt_tail(&|bytes| bytes[at] ^= 1 << (at % 8)), "a flip at {at}");
+        assert!(!has_corrupt_tail(&|bytes| bytes[at..].fill(0)), "a tear at {at}");
+    }
+    assert!(!has_corrupt_tail(&|bytes| bytes[40..512].fill(0)), "the first sector is lost");
+}
+
+#[test]
+fn files_that_are_set_aside_are_kept_and_no_power_loss_hides_that() {
+    let (whole, _) = layered();
+    whole.flip_bit(&Path::new(DIRECTORY).join("MANIFEST"), 200);
+    let lost = KeyRanges::from(["a".into().."z".into()]);
+    let start = |disk: &ModelDisk| match open_by_hand(disk, options()) {
+        Err(EngineError::Damaged { .. }) => {
+            set_aside(Arc::new(disk.clone()), Path::new(DIRECTORY), "old", lost.clone())?;
+            open_by_hand(disk, options())
+        }
+        opened => opened,
+    };
+    let undisturbed = ModelDisk::from_files(whole.files());
+    start(&undisturbed).unwrap();
+    for operation in 0..undisturbed.operations() {
+        let disk = ModelDisk::from_files(whole.files());
+        disk.cut_after(operation);
+        drop(start(&disk));
+        for remains in test_size::sample(Remains::all()) {
+            let (disk, case) = (disk.after_power_loss(remains), format!("{operation}, {remains}"));
+            let tree = start(&disk).expect(&case);
+            assert_eq!(
+                (&tree.losses().ranges, tree.scan(b"", 1).unwrap()),
+                (&lost, vec![]),
+                "{case}"
+            );
+            for (path, bytes) in
+                whole.files().into_iter().filter(|(path, _)| !path.ends_with("LOCK"))
+            {
+                let kept = (Path::new("/data/old").join(path.file_name().unwrap()), bytes);
+                assert!(disk.files().contains(&kept), "{case}: {}", path.display());
+            }
+        }
+    }
 }
 
 /// Offsets of bytes without which the entries cannot be found: in both magics, the footer's checksum, the
@@ -159,7 +377,7 @@ fn ends(bytes: &[u8]) -> [u64; 5] {
 
 /// The damage is reported when the tree is opened, before any read.
 #[test]
-fn a_table_whose_ends_are_damaged_costs_its_own_keys_until_it_is_released() {
+fn a_table_whose_ends_are_damaged_costs_its_own_keys_until_it_is_rewritten() {
     let (whole, map) = {
         let disk = ModelDisk::new();
         let (tree, map) = merged(&disk);
@@ -177,7 +395,7 @@ fn a_table_whose_ends_are_damaged_costs_its_own_keys_until_it_is_released() {
         let (tree, mut map) = (open_by_hand(&disk, options()).unwrap(), map.clone());
         let damaged = tree.damaged();
         let [range] = &damaged[..] else { panic!("byte {at}: {damaged:?}") };
-        assert_eq!((&range.path, &range.after, range.released), (path, &None, false));
+        assert_eq!((&range.path, &range.after), (path, &None));
         let lost = unreadable_at(&tree, &map, path, range.offset);
         assert!(!lost.is_empty() && lost.iter().all(|key| covers(range, key)), "byte {at}");
         assert!(is_damage_at(&tree.scan(b"", usize::MAX).unwrap_err(), path, range.offset));
@@ -189,13 +407,14 @@ fn a_table_whose_ends_are_damaged_costs_its_own_keys_until_it_is_released() {
         drop(tree);
         let tree = open_by_hand(&disk, options()).unwrap();
         assert_eq!(tree.damaged(), damaged);
-        tree.release(range);
+        rewrite_all(&tree).unwrap();
+        assert_eq!(*tree.losses(), Losses::default(), "the blocks are found without an index");
         merge_all(&tree).unwrap();
-        require_mended(&tree, &disk, path, &map);
+        require_repaired(&tree, &disk, path, &map);
     }
 }
 
-fn require_mended(tree: &Tree, disk: &ModelDisk, path: &Path, map: &Map) {
+fn require_repaired(tree: &Tree, disk: &ModelDisk, path: &Path, map: &Map) {
     assert_eq!(tree.damaged(), []);
     assert!(disk.open(path).is_err(), "{} must be removed", path.display());
     assert_eq!(unreadable(tree, map, path), Vec::<Bytes>::new());
@@ -242,9 +461,8 @@ fn damage_under_a_running_engine_neither_ends_nor_stops_it() {
     }
     let statistics = engine.statistics();
     assert!(statistics.flushes > 5, "{statistics:?}");
-    for range in engine.tree().damaged() {
-        assert_eq!(range.path, path);
-        engine.tree().release(&range);
-    }
+    assert!(engine.tree().damaged().iter().all(|range| range.path == path));
+    rewrite_all(engine.tree()).unwrap();
+    assert_eq!(all(&engine).unwrap().len(), KEYS);
     engine.close().unwrap();
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use store::cluster::identity::{Identity, State};
 use store::cluster::placement::Home;
 use store::cluster::ring::NodeId;
-use store::peer::message::Holdings;
+use store::peer::message::{Holdings, KeyRange};
 use store::replication::catch_up::CatchUp;
 
 use crate::agenda::{MS, Micros};
@@ -94,6 +94,11 @@ impl Fetches {
         self.decides.is_complete()
     }
 
+    /// Whether the node has every acknowledged write of its keys, but for corruption.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.decides.is_whole()
+    }
+
     /// Whether an exchange that begins `now` is due and would count.
     pub(crate) fn owes_exchanges(&self, now: Micros) -> bool {
         self.decides.due(Duration::from_micros(now - self.start)).next().is_some()
@@ -116,6 +121,7 @@ impl World {
         let node = &mut self.nodes[me];
         let times = (node.started, self.agenda.now());
         node.catch_up = Fetches::begin(&self.plan, &node.cluster, node.identity(), me, times);
+        self.restart_range_repair(me);
     }
 
     /// Requests the keys and reports that are still missing.
@@ -130,6 +136,7 @@ impl World {
             } else if self.nodes[me].links[other].is_some() {
                 // None of the keys that the two nodes share is simulated.
                 let now = self.agenda.now();
+                self.begin_comparison(me, other);
                 self.nodes[me].catch_up.exchanged(other, now);
             }
         }
@@ -160,7 +167,8 @@ impl World {
             topology: node.cluster.digest,
             misplaced,
             hint_age_ms: age.map(age_ms),
-            is_complete: decides.is_whole(),
+            is_complete: decides.is_whole() && !self.is_repairing(me),
+            lost: KeyRange::list(self.lost_by(me)),
             is_settled: misplaced == 0 && node.state() == State::Settled,
             deadline_ms: deadline(&self.plan) / MS,
             exchanges_age_ms: exchanges_age.map(age_ms),
@@ -180,13 +188,16 @@ impl World {
         let Errand::Holdings(asked) = errand else {
             unreachable!("only a question for holdings has this answer")
         };
+        self.inherit(me, member, &KeyRange::union(&holdings.lost));
         let (asked, now) = (self.nodes[me].age(*asked), self.nodes[me].age(self.agenda.now()));
         self.nodes[me].catch_up.decides.receive(&Node::name(member), holdings, asked, now);
     }
 
     /// Records in the node's identity how complete its data is.
     pub(crate) fn remember_state(&mut self, me: usize) {
-        let is_settled = self.nodes[me].catch_up.is_done() && self.to_hand_over(me).is_empty();
+        let is_settled = self.nodes[me].catch_up.is_done()
+            && self.to_hand_over(me).is_empty()
+            && !self.is_repairing(me);
         let node = &mut self.nodes[me];
         let state = match node.catch_up.is_complete() {
             _ if is_settled => State::Settled,

@@ -60,7 +60,8 @@ impl World {
     /// Gives an expiry time to a third of the operations on one register. Its reads return the record
     /// even if it has expired, so the checks notice if an older one is ever uncovered.
     fn with_expiry(&self, goal: Goal, operation: &Operation) -> Goal {
-        let is_plain_run = self.plan.flaw.is_none() && !self.plan.is_careless();
+        let is_plain_run =
+            self.plan.flaw.is_none() && !self.plan.is_careless() && !self.plan.has_lww;
         let is_chosen = is_plain_run && operation.key == 1 && operation.number.is_multiple_of(3);
         let now_ms = self.clock_ms(operation.node);
         let expires_ms = now_ms + operation.number * 37 % 300 + 1;
@@ -153,7 +154,7 @@ impl World {
         let is_flawed = self.has(Flaw::PendingOwnersIgnored);
         let owners = if is_flawed { primaries.clone() } else { home.owners.clone() };
         let (me, down) = (id(&node), believed.into_iter().map(id).collect());
-        let (policy, causality) = (KEYS[key].policy, Causality::Dotted);
+        let (policy, causality) = (self.plan.policy(key), Causality::Dotted);
         let r = cluster.levels(key).r;
         if self.has(Flaw::QuorumOfAnyCentre) {
             let n = cluster.levels(key).n;

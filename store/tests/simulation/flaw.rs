@@ -78,6 +78,18 @@ pub(crate) enum Flaw {
     PromiseForgotten,
     /// An acceptor does not store whose writes have led to a value.
     WritersForgotten,
+    /// A node reads the keys of a lost range as they are stored.
+    LostRangeReadsAbsent,
+    /// An acceptor votes for the keys of a lost range.
+    VotesInLostRange,
+    /// A node that has lost a range keeps its actor.
+    ActorKeptAfterLoss,
+    /// Every replica counts as intact for the repair of a range.
+    SourcesAssumedIntact,
+    /// A node that catches up ignores what its sources have lost.
+    LossesNotInherited,
+    /// A corrupt last record of the log counts as a torn one.
+    CorruptTailIgnored,
 }
 
 impl Flaw {

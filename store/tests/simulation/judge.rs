@@ -50,8 +50,7 @@ impl World {
 
     /// Violations found in the answers to clients; `last` are the last reads of all keys.
     pub(crate) fn judge_answers(&self, last: &[usize]) -> Vec<String> {
-        let mut violations =
-            if self.plan.has_consensus { self.check_consensus() } else { self.judge_registers() };
+        let mut violations = self.check_registers();
         for key in siblings() {
             let read = &self.clients.operations[last[key]];
             let Outcome::Ok(Reply::Read(read)) = &read.outcome else {
@@ -62,6 +61,20 @@ impl World {
         }
         violations.extend(self.judge_failures());
         violations
+    }
+
+    /// Violations found in the answers about registers, under consensus or not.
+    pub(crate) fn check_registers(&self) -> Vec<String> {
+        match self.plan.has_consensus {
+            true if (0..KEYS.len()).any(|key| {
+                self.plan.is_under_consensus(key) && self.corruption.forfeited.contains(&key)
+            }) =>
+            {
+                Vec::new()
+            }
+            true => self.check_consensus(),
+            false => self.judge_registers(),
+        }
     }
 
     fn difference(&self, key: Key) -> String {
@@ -79,7 +92,7 @@ impl World {
 
     /// Violations found in the siblings that a replica holds, or that the last read returned.
     fn judge_siblings(&self, key: Key, held: Option<&Record>) -> Vec<String> {
-        if self.careless.forfeited.contains(&key) {
+        if self.careless.forfeited.contains(&key) || self.corruption.forfeited.contains(&key) {
             return Vec::new();
         }
         let values = held.map_or_default(Record::values);
@@ -110,7 +123,7 @@ impl World {
 
     /// Whether `key` is a register that no accident has exempted from the check.
     fn is_linearizable(&self, key: Key) -> bool {
-        KEYS[key].policy == Policy::Register && !self.careless.may_be_stale.contains(&key)
+        self.plan.policy(key) == Policy::Register && !self.careless.may_be_stale.contains(&key)
     }
 
     fn judge_registers(&self) -> Vec<String> {

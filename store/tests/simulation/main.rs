@@ -21,6 +21,7 @@
 //! clients   requests                                  operation       their results
 //! overload  bounded links, and load shedding
 //! consensus runs in which proposals serve the registers
+//! corruption runs in which nodes have files, and those are corrupted
 //! run       from the first event to the verdict       judge, witness  checks of the guarantees
 //! ```
 //!
@@ -31,9 +32,9 @@
 //! --test simulation seeds`.
 //!
 //! *Not simulated*: gossip and Merkle trees (beliefs about which nodes are down are random, and
-//! trees are compared as if they were always correct); disks that corrupt data, fail or fill up;
+//! trees are compared as if they were always correct); disks that fail or fill up;
 //! two processes of one member; addresses; adding and dropping keyspaces, and changes of policy;
-//! clocks (`lww`); sync
+//! skewed clocks under `lww`; sync
 //! modes other than `always`; limits on hints (in bytes and age) and on siblings. The store's code
 //! for sockets, files and timers is replaced, so its bugs are not found here.
 //! Source: the idea of FoundationDB's simulation; Zhou et al., SIGMOD 2021, §4.
@@ -46,6 +47,7 @@ mod clients;
 mod cluster;
 mod consensus;
 mod coordinate;
+mod corruption;
 mod disk;
 mod flaw;
 mod journal;

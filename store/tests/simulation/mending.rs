@@ -118,13 +118,14 @@ impl World {
         }
         let began = self.agenda.now();
         let deadline = began + DEADLINE;
+        self.begin_comparison(me, other);
         let shared: Vec<Key> = self.nodes[me].cluster.shared(me, other).collect();
         let (differing, equal): (Vec<Key>, Vec<Key>) =
             shared.into_iter().partition(|key| self.differ(me, other, *key));
         // In the store, every comparison exchanges the floors.
         self.nodes[me].floor = self.nodes[me].floor.max(self.nodes[other].floor);
         for key in equal {
-            self.nodes[me].catch_up.fetched(other, key, began);
+            self.has_fetched(me, other, key, began);
         }
         for key in differing {
             let errand = Errand::Fetch(key, began);
@@ -146,7 +147,7 @@ impl World {
         began: Micros,
         heard: Result<Reply, CallError>,
     ) {
-        let Ok(Reply::Copy(theirs)) = heard else { return };
+        let Ok(Reply::Copy(theirs)) = self.check_readable(me, key).and(heard) else { return };
         let theirs = theirs.map(Encoded::into_record);
         match theirs.clone() {
             Some(record) => {
@@ -165,7 +166,7 @@ impl World {
         theirs: Option<&Record>,
         began: Micros,
     ) {
-        self.nodes[me].catch_up.fetched(other, key, began);
+        self.has_fetched(me, other, key, began);
         // In the store, every comparison exchanges the floors.
         self.nodes[me].floor = self.nodes[me].floor.max(self.nodes[other].floor);
         let ours = self.nodes[me].disk.copies.get(&key).cloned();

@@ -5,6 +5,7 @@ use rand::rngs::ChaCha8Rng;
 
 use crate::agenda::{Event, MS, Micros};
 use crate::cluster::NODES;
+use crate::corruption::Extent;
 use crate::flaw::Flaw;
 use crate::node::Asker;
 use crate::plan::{Plan, Stream, stream};
@@ -74,6 +75,7 @@ impl World {
             }
         }
         match self.nemesis.lot(10) {
+            _ if self.corrupt_some(node) => {}
             0..=2 => self.cut_halves(),
             3 => self.cut_one_way(node),
             4 => self.isolate(node),
@@ -124,7 +126,7 @@ impl World {
     }
 
     /// Crashes a node, and schedules its restart.
-    fn crash(&mut self, node: usize) {
+    pub(crate) fn crash(&mut self, node: usize) {
         if self.nodes[node].is_up {
             self.stop(node, false);
             let later = self.nemesis.ms(20, 1_500);
@@ -168,7 +170,13 @@ impl World {
         if self.is_whole() {
             (self.nemesis.is_short, self.nemesis.has_lost_disk) = (false, false);
         }
-        self.plan.is_safe && !self.nemesis.is_short
+        let is_tolerable = self.plan.corruption != Some(Extent::Tolerable)
+            || self
+                .cluster
+                .members
+                .iter()
+                .all(|it| !self.is_damaged(*it) && self.nodes[*it].catch_up.is_done());
+        self.plan.is_safe && !self.nemesis.is_short && is_tolerable
     }
 
     /// Whether every member is up and has caught up.
@@ -195,7 +203,9 @@ impl World {
         let disk = &mut self.nodes[node].disk;
         for change in if is_orderly { disk.close() } else { disk.crash(&mut self.disks) } {
             self.witness.see(&change);
+            self.store_in_files(node, &change);
         }
+        self.close_files(node, is_orderly);
         self.nodes[node].stop();
         self.close_links(node);
         self.abandon_proposals(node);
@@ -212,6 +222,7 @@ impl World {
         if self.plan.is_careless() && !self.prepare_start(node) {
             return;
         }
+        self.open_files(node);
         let (identity, now) = (self.enter(node), self.agenda.now());
         self.nodes[node].start(now);
         self.restart_catch_up(node);

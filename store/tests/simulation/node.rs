@@ -273,6 +273,15 @@ impl Node {
         Some(stored)
     }
 
+    /// Drops the hint at this place on disk, which corruption has taken.
+    pub(crate) fn forget_hint(&mut self, number: u64) {
+        while let Some((&id, _)) = self.stored.iter().find(|(_, stored)| **stored == number) {
+            let has_it = |owner: &&NodeId| self.hints.of(owner).any(|(its, _)| its == id);
+            let owner = self.hints.owners().find(has_it).expect("a stored hint is queued").clone();
+            self.acknowledge(&owner, id);
+        }
+    }
+
     /// The number of hints taken so far.
     pub(crate) fn hints_taken(&self) -> u64 {
         self.next_hint

@@ -58,6 +58,11 @@ impl Operation {
         matches!(self.outcome, Outcome::Ok(Reply::Written(_)))
     }
 
+    /// Whether it is a write or a delete.
+    pub(crate) fn is_write(&self) -> bool {
+        matches!(self.asked, Asked::Write { .. })
+    }
+
     /// Whether it certainly had no effect.
     pub(crate) fn has_failed(&self) -> bool {
         matches!(self.outcome, Outcome::Fail(_))

@@ -13,6 +13,7 @@ use store::Policy;
 use crate::agenda::{MS, Micros};
 use crate::careless::OperatorAction;
 use crate::cluster::Settings;
+use crate::corruption::Extent;
 use crate::flaw::Flaw;
 use crate::letter::Key;
 use crate::operator;
@@ -96,6 +97,10 @@ pub(crate) struct Plan {
     pub(crate) has_crashes: bool,
     /// Whether the registers are under consensus, and clients use only them.
     pub(crate) has_consensus: bool,
+    /// Whether the registers are under `lww`.
+    pub(crate) has_lww: bool,
+    /// How much the files of nodes are corrupted; `None`: they have no files.
+    pub(crate) corruption: Option<Extent>,
 }
 
 impl Plan {
@@ -111,6 +116,8 @@ impl Plan {
             clients_in: None,
             is_reshaped: false,
             has_consensus: false,
+            has_lww: false,
+            corruption: None,
             is_safe: true,
             idle_ticks: 8,
             handover_ticks: 1,
@@ -197,13 +204,15 @@ impl Plan {
     pub(crate) fn has_shortcuts(&self) -> bool {
         match self.flaw {
             Some(flaw) => flaw == Flaw::WritesAloneAtOnce,
+            None if self.corruption.is_some() => !self.has_lww && self.seed % 5 > 1,
             None => !self.seed.is_multiple_of(3),
         }
     }
 
     /// Whether links have a limited bandwidth, and more clients than it can serve.
     pub(crate) fn has_overload(&self) -> bool {
-        self.flaw.is_none() && self.seed % 7 == 5 && !self.is_careless() && !self.has_consensus
+        let is_plain = !self.is_careless() && !self.has_consensus && self.corruption.is_none();
+        self.flaw.is_none() && self.seed % 7 == 5 && is_plain
     }
 
     /// Gives each key a single replica, which a change of members replaces by another for some keys.

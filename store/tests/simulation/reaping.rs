@@ -164,7 +164,8 @@ impl World {
         }
         let mut hints_kept = node.hints.len() + node.disk.hints_leaving();
         let is_changed = node.identity.as_ref().is_some_and(|it| it.topologies.len() > 1);
-        hints_kept += self.misplaced(place).len() + usize::from(is_changed);
+        hints_kept +=
+            self.misplaced(place).len() + usize::from(is_changed || self.is_repairing(place));
         let hints_kept = hints_kept as u64;
         Calm { hints_kept, hints_taken: node.hints_taken(), boot: node.life }
     }

@@ -66,7 +66,8 @@ impl World {
             self.repair()?;
         }
         self.run_until_idle()?;
-        let mut violations = self.judge_replicas();
+        let mut violations = self.conclude_corruption();
+        violations.extend(self.judge_replicas());
         let last = self.ask_last()?;
         violations.extend(self.judge_replicas());
         violations.extend(self.judge_answers(&last));
@@ -109,6 +110,9 @@ impl World {
                     "{id} has yet to catch up: {:?}; all hints: {hints:?}",
                     node.catch_up
                 ));
+            }
+            if let Some(unfinished) = self.unfinished_repair(place) {
+                return Some(unfinished);
             }
             if let Some(key) = self.misplaced(place).first() {
                 return Some(format!("{id} holds {}, and is no replica of it", name(*key)));

@@ -19,6 +19,13 @@ impl World {
     /// Answers a request, at once or when its disk write is durable.
     pub(crate) fn serve(&mut self, letter: Letter) {
         let Letter { from: back, to: me, key, ask, left, .. } = letter;
+        let reads_own = matches!(
+            ask,
+            Ask::Forget(_) | Ask::Fetch | Ask::Call(Call::Store(_) | Call::Update { .. })
+        );
+        if reads_own && let Err(refusal) = self.check_readable(me, key) {
+            return self.answer(me, back, Err(refusal));
+        }
         match ask {
             Ask::Forget(digest) => {
                 self.forget(me, key, digest);
@@ -81,6 +88,17 @@ impl World {
 
     /// What a node answers to a read of its own copy.
     pub(crate) fn read(&self, me: usize, key: Key, known: Option<u64>) -> Result<Reply, CallError> {
+        self.check_intact(me, key, Flaw::LostRangeReadsAbsent)?;
+        self.read_stored(me, key, known)
+    }
+
+    /// [`World::read`], also of a key that may be lost to corruption.
+    pub(crate) fn read_stored(
+        &self,
+        me: usize,
+        key: Key,
+        known: Option<u64>,
+    ) -> Result<Reply, CallError> {
         let node = &self.nodes[me];
         if self.plan.is_under_consensus(key) && !node.cluster.is_owner(me, key) {
             return Err(CallError::Refused("NOTREPLICA of this key".into()));
@@ -174,6 +192,7 @@ impl World {
         }
         let (change, then) = node.disk.land().expect("each write has one completion event");
         self.witness.see(&change);
+        self.store_in_files(me, &change);
         self.note(|| format!("n{} has durable {change:?}", me + 1));
         if let Change::Forgotten(..) | Change::Removed(..) = change {
             self.advance_checkpoint(me);

@@ -19,6 +19,7 @@ use crate::changes::Changes;
 use crate::clients::Clients;
 use crate::cluster::{Cluster, NODES};
 use crate::consensus::Consensus;
+use crate::corruption::Corruption;
 use crate::flaw::Flaw;
 use crate::journal::Journal;
 use crate::letter::Key;
@@ -44,6 +45,7 @@ pub(crate) struct World {
     pub(crate) changes: Changes,
     pub(crate) careless: Careless,
     pub(crate) consensus: Consensus,
+    pub(crate) corruption: Corruption,
     pub(crate) network: Network,
     pub(crate) overload: Overload,
     pub(crate) clients: Clients,
@@ -76,6 +78,7 @@ impl World {
             changes: Changes::default(),
             careless: Careless::default(),
             consensus: Consensus::default(),
+            corruption: Corruption::default(),
             network: Network::new(&plan),
             overload: Overload::new(),
             clients: Clients::new(&plan),
@@ -181,6 +184,7 @@ impl World {
                 self.replay_hints(node);
                 self.relocate(node);
             }
+            self.repair_corruption(node);
             self.compare(node);
             self.remember_state(node);
         }

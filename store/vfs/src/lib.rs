@@ -23,7 +23,7 @@ pub trait Vfs: Debug + Send + Sync {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>>;
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>>;
-    /// Renames a file and replaces an existing file at `to`.
+    /// Renames a file and replaces an existing file at `to`. Between directories, `to` must not exist.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file. It stays readable through open handles.
     fn remove(&self, path: &Path) -> io::Result<()>;
@@ -54,6 +54,10 @@ pub trait VfsFile: Debug + Send + Sync {
     fn len(&self) -> io::Result<u64>;
     /// Makes everything written so far durable, including the length of the file.
     fn sync(&self) -> io::Result<()>;
+    /// Asks the system to drop these bytes from its page cache, so that the next read sees the disk.
+    fn evict(&self, offset: u64, length: u64) {
+        let _ = (offset, length);
+    }
 }
 
 /// Holds a lock until it is dropped.

@@ -13,9 +13,8 @@
 //! syncing a directory makes the names durable but no contents. After a failed sync, the unsynced contents
 //! are lost, although they can still be read and a later sync succeeds. Linux behaves this way.
 //!
-//! Simplifications: directories are durable once created, as [`Vfs::create_directory`] requires. Renaming
-//! between directories is refused, because the engine never does it. Files without a name are kept as long as
-//! the disk.
+//! Simplifications: directories are durable once created, as [`Vfs::create_directory`] requires. So is the
+//! new name of a file that moves to another directory. Files without a name are kept as long as the disk.
 //!
 //! Source: Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014, §2–3; Rebello et al., "Can
 //! Applications Recover from fsync Failures?", ATC 2020, §3.
@@ -187,10 +186,12 @@ impl Vfs for ModelDisk {
         state.power.operate()?;
         let id = state.find(from)?;
         let ((directory, from), (target, to)) = (split(from)?, split(to)?);
-        if directory != target {
-            return Err(ErrorKind::Unsupported.into());
-        }
-        let change = NameChange::Rename { from: from.to_owned(), to: to.to_owned(), id };
+        let change = if directory == target {
+            NameChange::Rename { from: from.to_owned(), to: to.to_owned(), id }
+        } else {
+            state.directory(target)?.put_durably(to, id);
+            NameChange::Remove(from.to_owned())
+        };
         state.directory(directory)?.change(change);
         Ok(())
     }

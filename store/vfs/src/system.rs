@@ -17,7 +17,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
-use nix::fcntl::posix_fallocate;
+use nix::fcntl::{PosixFadviseAdvice, posix_fadvise, posix_fallocate};
 
 use super::{Lock, Vfs, VfsFile};
 
@@ -190,6 +190,13 @@ impl VfsFile for SystemFile {
 
     fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
+    }
+
+    fn evict(&self, offset: u64, length: u64) {
+        let advice = PosixFadviseAdvice::POSIX_FADV_DONTNEED;
+        if let Err(error) = posix_fadvise(&self.file, offset as i64, length as i64, advice) {
+            tracing::debug!(%error, "failed to drop pages from the cache");
+        }
     }
 }
 

@@ -24,7 +24,7 @@ pub(crate) fn records(directory: &Path) -> Result<Vec<(Bytes, Bytes)>> {
         let known = records.len();
         records.extend(copied);
         match records.last() {
-            Some((last, _)) if records.len() > known => from = layout::after(last),
+            Some((last, _)) if records.len() > known => from = layout::key_after(last),
             _ => return Ok(records),
         }
     }

@@ -6,8 +6,8 @@
 //! after an fsync that the change is durable. A file that was removed or replaced keeps a second
 //! name in the directory of the ledger until its own directory is synced.
 //!
-//! *Limitation*: files cannot be renamed from one directory to another, which the engine never
-//! does. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3.
+//! *Limitation*: a move to another directory is a link and a removal, which become durable one after
+//! the other. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3.
 
 use std::collections::HashMap;
 use std::fs;
@@ -151,6 +151,17 @@ impl FaultyDisk {
         self.file(open, id, file, path)
     }
 
+    fn move_to_other_directory(&self, from: &Path, to: &Path) -> io::Result<()> {
+        {
+            let _names = self.names();
+            let (directory, name) = self.split(to)?;
+            let change = NameChange::Create { name, file: fs::metadata(from)?.ino() };
+            self.rename_noted(directory, change, || fs::hard_link(from, to))?;
+        }
+        self.sync_directory(to.parent().ok_or(ErrorKind::InvalidInput)?)?;
+        self.remove(from)
+    }
+
     /// Deletes removed files that no power loss can bring back.
     fn forget_removed(&self) -> io::Result<()> {
         let named = self.shared.ledger.ask(UnsyncedChanges::named);
@@ -174,13 +185,13 @@ impl Vfs for FaultyDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        if from.parent() != to.parent() {
+            return self.move_to_other_directory(from, to);
+        }
         self.shared.faults.strike(Operation::Change)?;
         let _names = self.names();
         let file = fs::metadata(from)?.ino();
-        let ((directory, old), (target, new)) = (self.split(from)?, self.split(to)?);
-        if directory != target {
-            return Err(ErrorKind::Unsupported.into());
-        }
+        let ((directory, old), (_, new)) = (self.split(from)?, self.split(to)?);
         match fs::metadata(to) {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             there => self.shared.ledger.room().keep(there?.ino(), to)?,

@@ -20,10 +20,12 @@ pub(crate) enum Mechanism {
     ReadRepair,
     MerkleRepair,
     Sibling,
+    CorruptionFound,
+    CorruptionRepaired,
 }
 
 impl Mechanism {
-    pub(crate) const ALL: [Mechanism; 8] = [
+    pub(crate) const ALL: [Mechanism; 10] = [
         Mechanism::Suspected,
         Mechanism::MarkedDown,
         Mechanism::MarkedUp,
@@ -32,6 +34,8 @@ impl Mechanism {
         Mechanism::ReadRepair,
         Mechanism::MerkleRepair,
         Mechanism::Sibling,
+        Mechanism::CorruptionFound,
+        Mechanism::CorruptionRepaired,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -44,6 +48,8 @@ impl Mechanism {
             Mechanism::ReadRepair => "read-repair",
             Mechanism::MerkleRepair => "merkle-repair",
             Mechanism::Sibling => "sibling",
+            Mechanism::CorruptionFound => "corruption-found",
+            Mechanism::CorruptionRepaired => "corruption-repaired",
         }
     }
 
@@ -54,8 +60,10 @@ impl Mechanism {
         }
     }
 
-    fn is_gossip(self) -> bool {
+    /// Whether its events are about a node, and have no key.
+    fn concerns_all_keys(self) -> bool {
         matches!(self, Mechanism::Suspected | Mechanism::MarkedDown | Mechanism::MarkedUp)
+            || matches!(self, Mechanism::CorruptionFound | Mechanism::CorruptionRepaired)
     }
 }
 
@@ -82,7 +90,7 @@ impl StoreEvent {
 
     /// Whether it may explain what happened to `key`.
     pub(crate) fn concerns(&self, key: Option<&str>) -> bool {
-        self.mechanism.is_gossip() || (key.is_some() && self.key.as_deref() == key)
+        self.mechanism.concerns_all_keys() || (key.is_some() && self.key.as_deref() == key)
     }
 
     fn parse(time: i64, node: &str, kind: &str, rest: &str) -> Option<StoreEvent> {
@@ -94,7 +102,8 @@ impl StoreEvent {
             return Some(StoreEvent { time, node, mechanism, key: None, peer: None, omitted });
         }
         let mechanism = Mechanism::parse(kind)?;
-        let key = (!mechanism.is_gossip()).then(|| escape_except(&secrets::mask(second), &[]));
+        let key =
+            (!mechanism.concerns_all_keys()).then(|| escape_except(&secrets::mask(second), &[]));
         let mut peer = (!first.is_empty()).then(|| escape_except(first, &[]));
         if kind == "merkle-received" {
             node = peer.replace(node)?;
@@ -125,6 +134,8 @@ impl fmt::Display for StoreEvent {
             Mechanism::ReadRepair => write!(f, "sends {key} to {peer} by read repair"),
             Mechanism::MerkleRepair => write!(f, "sends {key} to {peer} by Merkle repair"),
             Mechanism::Sibling => write!(f, "keeps a new sibling of {key}"),
+            Mechanism::CorruptionFound => write!(f, "loses keys to corruption"),
+            Mechanism::CorruptionRepaired => write!(f, "has repaired its lost keys"),
         }
     }
 }

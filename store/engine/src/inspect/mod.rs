@@ -255,7 +255,7 @@ fn strangers(directory: &Directory, names: Vec<String>, listing: &Listing) -> Ve
     let tables = listing.tables.iter().map(|&number| directory.table(number));
     let ours = logs.chain(tables).chain(listing.temporary.iter().cloned());
     let ours: std::collections::BTreeSet<PathBuf> =
-        ours.chain([directory.lock(), directory.manifest()]).collect();
+        ours.chain([directory.lock(), directory.manifest(), directory.scrub_position()]).collect();
     names.into_iter().filter(|name| !ours.contains(&directory.path().join(name))).collect()
 }
 

@@ -99,7 +99,9 @@ pub fn verify(
     let records = replayed.filter_map(|segment| segment.facts);
     let records = records.map(|facts| facts.records()).sum();
     let tally = Tally { records, ..Tally::default() };
-    let manifest = inspection.manifest.as_ref().err().cloned();
+    let losses = load_manifest(&directory).ok().flatten().and_then(|it| it.losses.describe());
+    let losses = losses.map(|message| EngineError::damaged(&directory.manifest(), 0, &message));
+    let manifest = inspection.manifest.as_ref().err().cloned().or(losses);
     let mut verifier = Verifier {
         directory: &directory,
         is_alive: inspection.owner == Owner::Another,

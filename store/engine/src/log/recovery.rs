@@ -65,6 +65,11 @@ impl<'n> Recovery<'n> {
         }
     }
 
+    /// Whether the log ends in a bad record that a crash does not explain.
+    pub(crate) fn has_corrupt_tail(&mut self) -> Result<bool, EngineError> {
+        Ok(matches!(self.tail, Tail::Torn { bytes: 1.., .. }) && !self.last.looks_torn()?)
+    }
+
     /// Cuts off a torn tail and makes the rest durable, because some records may only be in the page cache.
     pub(crate) fn finish(self, directory: &Directory) -> Result<Recovered, EngineError> {
         let Recovery { earlier, last, tail } = self;

@@ -13,6 +13,11 @@ use super::segment::Segment;
 use super::window::Window;
 use crate::interface::EngineError;
 
+/// The unit in which a disk writes, or loses a write.
+const SECTOR_BYTES: u64 = 512;
+/// A record may end in a few zeros of its own. More count as bytes that were never written.
+const UNWRITTEN_BYTES_MIN: usize = 4;
+
 /// Reads the records of one segment. Order of calls: `begin [run] (torn_bytes | calls_synced)*`.
 pub(super) struct Replay {
     window: Window,
@@ -111,6 +116,20 @@ impl Replay {
     /// Number of bytes after the last complete record, without the zeros at the end.
     pub(super) fn torn_bytes(&mut self) -> Result<u64, EngineError> {
         Ok(self.window.content_end(self.offset)? - self.offset)
+    }
+
+    /// Whether an interrupted write explains the next record: the file ends in it, or its end or one of its
+    /// sectors is still zero.
+    pub(super) fn looks_torn(&mut self) -> Result<bool, EngineError> {
+        let header = self.record_at(self.offset)?;
+        let length = header.map_or(RECORD_HEADER_BYTES as u64, RecordHeader::record_bytes);
+        let Some(record) = self.window.get(self.offset, length as usize)? else { return Ok(true) };
+        let is_blank = |part: &[u8]| !part.is_empty() && part.iter().all(|byte| *byte == 0);
+        let first_bytes = (SECTOR_BYTES - self.offset % SECTOR_BYTES).min(length);
+        let (first, later) = record.split_at(first_bytes as usize);
+        Ok(is_blank(&record[record.len() - UNWRITTEN_BYTES_MIN..])
+            || is_blank(first)
+            || later.chunks(SECTOR_BYTES as usize).any(is_blank))
     }
 
     /// Whether the header, or any record from here on, states that `sequence` was synced.

@@ -45,6 +45,11 @@ impl Window {
         (self.file, self.path)
     }
 
+    /// Drops the first `bytes` of the file from the page cache.
+    pub(super) fn evict(&self, bytes: u64) {
+        self.file.evict(0, bytes);
+    }
+
     /// Makes the contents of the file durable.
     pub(super) fn sync(&self) -> Result<(), EngineError> {
         self.file.sync().map_err(EngineError::io("sync", &self.path))

@@ -3,6 +3,7 @@
 //! A block does not state its length, but it ends with a checksum of its bytes and its offset. So
 //! its end is where that checksum matches, and the next block begins there.
 
+use std::io;
 use std::ops::Range;
 
 use vfs::VfsFile;
@@ -18,12 +19,17 @@ const SEARCHED_BLOCK_BYTES: usize = 16 << 10;
 const SECTOR_BYTES: usize = 4096;
 
 /// Returns the intact blocks in `region` of table `number`, with `None` for each stretch of other bytes.
-pub(super) fn carve(file: &dyn VfsFile, number: u64, region: Range<u64>) -> Vec<Option<Place>> {
+/// The blocks in a sector that cannot be read fail their checksums, and `failed` gets the error.
+pub(super) fn carve(
+    file: &dyn VfsFile,
+    number: u64,
+    region: Range<u64>,
+    mut failed: impl FnMut(io::Error),
+) -> Vec<Option<Place>> {
     let mut bytes = vec![0; region.end.saturating_sub(region.start) as usize];
     let offsets = region.clone().step_by(SECTOR_BYTES);
     for (sector, offset) in bytes.chunks_mut(SECTOR_BYTES).zip(offsets) {
-        // The blocks in an unreadable sector fail their checksums.
-        let _ = file.read_at(sector, offset);
+        file.read_at(sector, offset).unwrap_or_else(&mut failed);
     }
     let block_at = |at: usize, limit: usize| {
         let offset = region.start + at as u64;

@@ -5,8 +5,8 @@
 //! the rest of each partition at once and bypasses the cache, so that it does not evict the blocks of others.
 //! A *merge* reads each block exactly once, so it reads whole partitions and caches nothing.
 //!
-//! A merge may skip a damaged block, or a table without a readable index, if the range was repaired (see
-//! [`quarantine`](crate::quarantine)). A scan never does.
+//! Only a *tolerant* cursor skips a damaged block, or a table without a readable index. Its caller finds the
+//! skipped keys in the [`quarantine`](crate::quarantine).
 
 use std::sync::Arc;
 
@@ -29,6 +29,8 @@ pub(crate) enum Access {
     Scan,
     /// Provides the input of a compaction, after which the table is removed.
     Merge,
+    /// Reads as a merge does, and skips damage.
+    Tolerant,
 }
 
 /// Cursor over the entries of a table.
@@ -73,9 +75,9 @@ impl TableCursor {
         while partition < self.table.top().len() {
             let guide = match self.access {
                 Access::Scan => self.table.guide(partition),
-                Access::Merge => self.table.guide_from_disk(partition),
+                Access::Merge | Access::Tolerant => self.table.guide_from_disk(partition),
             };
-            if let Some(guide) = self.unless_released(guide)? {
+            if let Some(guide) = self.unless_skipped(guide)? {
                 self.partition = Some((partition, guide));
                 break;
             }
@@ -115,19 +117,13 @@ impl TableCursor {
             let placed = place(&mut self.entries, block);
             placed.map_err(|Malformed| self.table.malformed(partition, &guide, self.block))
         });
-        self.unless_released(placed).map(|_| ())
+        self.unless_skipped(placed).map(|_| ())
     }
 
-    /// Converts the error for a damaged block that a merge may skip to `None`.
-    fn unless_released<T>(&self, read: Result<T, EngineError>) -> Result<Option<T>, EngineError> {
-        let quarantine = &self.table.shared.quarantine;
+    /// Converts the error for a damaged block that this cursor skips to `None`.
+    fn unless_skipped<T>(&self, read: Result<T, EngineError>) -> Result<Option<T>, EngineError> {
         match read {
-            Err(EngineError::Damaged { offset, .. })
-                if self.access == Access::Merge
-                    && quarantine.is_released(self.table.facts.number, offset) =>
-            {
-                Ok(None)
-            }
+            Err(EngineError::Damaged { .. }) if self.access == Access::Tolerant => Ok(None),
             read => read.map(Some),
         }
     }
@@ -183,7 +179,7 @@ impl TableCursor {
         if let Some(damage) = self.table.damage() {
             let is_behind = *from > *self.table.facts.largest;
             let read = if is_behind { Ok(()) } else { Err(damage.clone()) };
-            return self.unless_released(read).map(|_| ());
+            return self.unless_skipped(read).map(|_| ());
         }
         let Some(partition) = self.table.top().find(from) else { return Ok(()) };
         self.enter(partition)?;
@@ -210,11 +206,11 @@ impl TableCursor {
         self.settle()
     }
 
-    /// Fails because the rest of the block is invalid, unless a merge may skip the block.
+    /// Fails because the rest of the block is invalid, unless this cursor skips damage.
     fn skip_malformed(&self) -> Result<(), EngineError> {
         let Some((partition, guide)) = &self.partition else { return Ok(()) };
         let error = self.table.malformed(*partition, guide, self.block);
-        self.unless_released::<()>(Err(error)).map(|_| ())
+        self.unless_skipped::<()>(Err(error)).map(|_| ())
     }
 }
 

@@ -14,6 +14,7 @@
 //! al., "Bigtable", OSDI 2006, §4 (SSTables) and §6 (caches, Bloom filters).
 
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ use vfs::VfsFile;
 use super::Found;
 use super::cache::BlockCache;
 use super::compression::{Compression, unpack};
+use super::losses::key_after;
 use super::quarantine::{DamagedRange, Quarantine};
 use crate::interface::EngineError;
 
@@ -37,6 +39,7 @@ mod index;
 mod open;
 mod pieces;
 mod salvage;
+mod scrub;
 #[cfg(test)]
 mod tests;
 mod warm;
@@ -104,6 +107,14 @@ impl Table {
     /// The quarantine to which this table reports damaged blocks.
     pub(crate) fn quarantine(&self) -> &Quarantine {
         &self.shared.quarantine
+    }
+
+    /// The key ranges of the blocks that are known to be damaged.
+    pub(crate) fn damaged_ranges(&self) -> impl Iterator<Item = Range<Bytes>> {
+        let own = self.quarantine().list().into_iter().filter(|it| it.table == self.facts.number);
+        let start =
+            |after: Option<Bytes>| after.map_or(self.facts.smallest.clone(), |it| key_after(&it));
+        own.map(move |block| start(block.after)..key_after(&block.to))
     }
 
     /// Path of the table's file.
@@ -255,8 +266,14 @@ impl Table {
             offset,
             after: keys.after.map(Bytes::copy_from_slice),
             to: Bytes::copy_from_slice(keys.to),
-            released: false,
         });
+    }
+}
+
+impl Drop for Table {
+    /// Not earlier, because a snapshot may still read a table that was replaced.
+    fn drop(&mut self) {
+        self.shared.quarantine.forget_table(self.facts.number);
     }
 }
 

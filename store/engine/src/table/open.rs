@@ -58,6 +58,16 @@ impl Table {
         }
         Ok(table)
     }
+
+    /// Reads the footer, top index and properties again, and reports damage to them.
+    pub(super) fn verify_ends(&self) -> Result<(), EngineError> {
+        let (number, bytes) = (self.facts.number, self.facts.bytes);
+        let read = Ends { file: &*self.file, path: &self.path, number, bytes }.read();
+        if let Err(EngineError::Damaged { offset, .. }) = &read {
+            self.report(*offset, KeyRange { after: None, to: &self.facts.largest });
+        }
+        read.map(drop)
+    }
 }
 
 /// Opens the file of a table and returns its length too.

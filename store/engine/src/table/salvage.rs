@@ -3,6 +3,7 @@
 //! Blocks are found through the indexes where those are intact, and are [carved](super::carve)
 //! elsewhere. So damage to a guide or to the end of the file loses no entry.
 
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -43,7 +44,7 @@ pub(crate) struct TableSalvage {
     last_key: Option<Bytes>,
     entries_read: u64,
     is_in_gap: bool,
-    errors: Vec<String>,
+    errors: Vec<EngineError>,
     gaps: Vec<String>,
 }
 
@@ -63,25 +64,47 @@ impl TableSalvage {
         match Table::open(vfs, salvage.path.clone(), number, Arc::new(Shared::new(0, 0))) {
             Ok(table) if salvage.facts.as_ref().is_some_and(|facts| *facts != table.facts) => {
                 let problem = "this is not the table that the manifest names";
-                salvage.errors.push(EngineError::damaged(&table.path, 0, problem).to_string());
+                salvage.errors.push(EngineError::damaged(&table.path, 0, problem));
                 salvage.parts.push(Part::Unreadable);
             }
-            Ok(table) => {
-                let (count, table) = (table.top().len(), Arc::new(table));
-                let partitions = (table.top().find(from).unwrap_or(count)..count).rev();
-                salvage.parts = partitions.map(|at| Part::Partition(table.clone(), at)).collect();
-                (salvage.file, salvage.facts) =
-                    (Some(table.file.clone()), Some(table.facts.clone()));
-            }
-            Err(error) => {
-                salvage.errors.push(error.to_string());
-                salvage.file = vfs.open(&salvage.path).ok();
-                let length = salvage.file.as_ref().and_then(|file| file.len().ok()).unwrap_or(0);
-                // The file may be truncated at the end of a block.
-                salvage.parts = vec![Part::Unreadable, Part::Unindexed(MAGIC.len() as u64..length)];
-            }
+            Ok(table) => return TableSalvage::of(&Arc::new(table), from),
+            Err(error) => salvage.carve_all(vfs.open(&salvage.path).ok(), error),
         }
         salvage
+    }
+
+    /// Reads a table that is open. May skip keys before `from`.
+    pub(crate) fn of(table: &Arc<Table>, from: &[u8]) -> TableSalvage {
+        let mut salvage = TableSalvage {
+            number: table.facts.number,
+            path: table.path.clone(),
+            file: Some(table.file.clone()),
+            facts: Some(table.facts.clone()),
+            ..TableSalvage::default()
+        };
+        if let Some(damage) = table.damage() {
+            salvage.carve_all(Some(table.file.clone()), damage.clone());
+        } else {
+            let count = table.partitions();
+            let partitions = (table.top().find(from).unwrap_or(count)..count).rev();
+            salvage.parts = partitions.map(|at| Part::Partition(table.clone(), at)).collect();
+        }
+        salvage
+    }
+
+    /// Searches the whole `file` for blocks, because `error` hides its top index.
+    fn carve_all(&mut self, file: Option<Arc<dyn VfsFile>>, error: EngineError) {
+        self.errors.push(error);
+        let length = file.as_ref().map_or(Ok(0), |file| file.len());
+        let length = length.map_err(|it| self.errors.push(EngineError::io("read", &self.path)(it)));
+        // The file may be truncated at the end of a block.
+        let blocks = Part::Unindexed(MAGIC.len() as u64..length.unwrap_or(0));
+        (self.file, self.parts) = (file, vec![Part::Unreadable, blocks]);
+    }
+
+    /// The errors so far.
+    pub(crate) fn errors(&self) -> &[EngineError] {
+        &self.errors
     }
 
     /// The number of entries that the table was written with; 0 if unknown.
@@ -132,7 +155,8 @@ impl TableSalvage {
             Some(count) => format!("{count} of the table's {} entries\n{gaps}", self.entries()),
             None => format!("any entries\n{gaps}"),
         };
-        (!self.errors.is_empty()).then(|| format!("{}\n  lost: {lost}", self.errors.join("\n")))
+        let errors: Vec<String> = self.errors.iter().map(ToString::to_string).collect();
+        (!errors.is_empty()).then(|| format!("{}\n  lost: {lost}", errors.join("\n")))
     }
 
     fn read_part(&mut self, part: Part) {
@@ -144,18 +168,22 @@ impl TableSalvage {
                     self.parts.extend(blocks.map(|at| Part::Block(guide.index().place(at))));
                 }
                 Err(error) => {
-                    self.errors.push(error.to_string());
+                    self.errors.push(error);
                     let region = table.partition_begin(at)..table.top().place(at).offset;
                     self.parts.push(Part::Unindexed(region));
                 }
             },
             (Part::Unindexed(region), Some(file)) => {
-                let blocks = carve(&**file, self.number, region).into_iter().rev();
+                let mut failure = None;
+                let blocks = carve(&**file, self.number, region, |error| failure = Some(error));
+                let failure = failure.filter(|it| it.kind() != ErrorKind::UnexpectedEof);
+                self.errors.extend(failure.map(EngineError::io("read", &self.path)));
+                let blocks = blocks.into_iter().rev();
                 self.parts.extend(blocks.map(|place| place.map_or(Part::Unreadable, Part::Block)));
             }
             (Part::Block(place), Some(file)) => {
                 if let Err(wrong) = self.read_block(&*file.clone(), place) {
-                    self.errors.push(wrong.at(&self.path, place.offset).to_string());
+                    self.errors.push(wrong.at(&self.path, place.offset));
                     self.is_in_gap = true;
                 }
             }

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::connection::{self, ConnectionCommand};
 use super::options::{Allowed, Options};
 use super::refused::shown;
-use super::{ChangeOfMembers, Command, Keys, Refused, key, table};
+use super::{ChangeOfMembers, Command, Keys, Refused, RepairScope, key, table};
 
 /// A parsed request.
 #[derive(Clone, Debug, PartialEq)]
@@ -59,7 +59,11 @@ fn node_command(name: &'static str, arguments: &mut [Bytes]) -> Result<Command, 
         },
         "kv.inspect" => Command::KvInspect { key: arguments[0].clone() },
         "kv.replica" => Command::KvReplica { key: arguments[0].clone() },
-        "kv.repair" => Command::KvRepair { node: arguments.first().map(text) },
+        "kv.repair" => Command::KvRepair(match arguments.first() {
+            None => RepairScope::All,
+            Some(word) if word.eq_ignore_ascii_case(b"accept-loss") => RepairScope::AcceptLoss,
+            Some(node) => RepairScope::With(text(node)),
+        }),
         "kv.backup" => Command::KvBackup(arguments.concat().into()),
         "kv.roots" => Command::KvRoots,
         "kv.members" => Command::KvMembers,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::{Identity, IdentityError, State, spare};
+use super::{Identity, IdentityError, State, is_corrupt, spare};
 use crate::cluster::agreement::Votes;
 use crate::cluster::map::ClusterMap;
 use crate::cluster::ring::NodeId;
@@ -18,9 +18,6 @@ use crate::storage::lsm::{Directory, Lsm};
 pub const NAME: &str = "identity.yaml";
 /// Larger than the identity of any cluster, even with thousands of members and many changes.
 const BYTES_MAX: u64 = 16 << 20;
-/// The first line of the file, which explains it to a reader.
-const TITLE: &str =
-    "# Whose data this directory holds, and how much of it. Written by each start of its node.\n";
 
 /// The identity of an open data directory.
 ///
@@ -224,13 +221,32 @@ impl IdentityFile {
         if next == *self.lock() { Ok(()) } else { self.store(next).map(drop) }
     }
 
-    /// See [`Identity::distrust`]. Calls `catch_up` before the data can be recorded as complete again.
-    pub(crate) fn distrust(&self, catch_up: impl FnOnce(&Identity)) -> Result<(), EngineError> {
+    /// Records that the data is less complete than was known, if `change` returns true. Calls `catch_up` before
+    /// it can be recorded as complete again.
+    pub(crate) fn demote(
+        &self,
+        change: impl FnOnce(&mut Identity) -> bool,
+        catch_up: impl FnOnce(&Identity),
+    ) -> Result<(), EngineError> {
         let _writing = self.begin_write();
         let mut identity = self.lock();
-        identity.distrust();
+        if !change(&mut identity) {
+            return Ok(());
+        }
         catch_up(&identity);
         publish(&self.engine, &identity)
+    }
+
+    /// Writes the file again if it has become corrupt, and its spare copy if that is lost. Blocks meanwhile.
+    pub(crate) fn scrub(&self, disk: Arc<dyn Vfs>, path: &Path) -> Result<(), EngineError> {
+        let _writing = self.begin_write();
+        let identity = self.lock().clone();
+        if read_text(disk, path)?.is_some_and(|text| is_corrupt(&text, &identity.cluster)) {
+            tracing::error!("{NAME} is corrupt: writing it again");
+            return publish(&self.engine, &identity);
+        }
+        spare::update(&*self.engine, &identity);
+        Ok(())
     }
 
     /// The engine of the directory.
@@ -264,8 +280,7 @@ impl IdentityFile {
 }
 
 fn publish(engine: &Lsm, identity: &Identity) -> Result<(), EngineError> {
-    let text = serde_yaml::to_string(identity).expect("an identity can be serialized");
-    let text = TITLE.to_owned() + &text;
+    let text = identity.to_text();
     engine.tree().with_directory(|it| it.publish(&it.path().join(NAME), text.as_bytes()))?;
     spare::update(engine, identity);
     Ok(())

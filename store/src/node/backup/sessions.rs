@@ -15,6 +15,7 @@ use crate::backup::protocol::{PAGE_BYTES, Page, Scan, StoredRecord};
 use crate::cluster::placement::Placement;
 use crate::cluster::topology::Fence;
 use crate::peer::grace::Entered;
+use crate::peer::message::KeyRange;
 use crate::replication::coordinator::Coordinator;
 use crate::replication::handoff::hint_parts;
 use crate::replication::layout;
@@ -117,16 +118,17 @@ async fn expire(open: Weak<Mutex<ById>>) {
     }
 }
 
-/// Leaves out records of keyspaces that were dropped, or are being purged.
+/// Leaves out records of keyspaces that were dropped or are being purged, and ranges that are corrupt.
 fn read_page(snapshot: &Snapshot, placement: &Placement, from: &[u8]) -> Result<Page, Failure> {
     let is_hints = from.starts_with(&layout::hints_start());
     let end = if is_hints { layout::hints_end() } else { layout::data_end() };
-    let mut range = snapshot.range(from).map_err(refused)?;
-    let (mut records, mut bytes) = (Vec::new(), 0);
+    let mut range = snapshot.tolerant_range(from).map_err(refused)?;
+    let (mut records, mut bytes, mut next) = (Vec::new(), 0, None);
     while let Some((stored, value)) = range.pair().filter(|(stored, _)| **stored < *end) {
         let stored = Bytes::copy_from_slice(stored);
         if bytes >= PAGE_BYTES {
-            return Ok(Page { records, next: Some(stored) });
+            next = Some(stored);
+            break;
         }
         bytes += stored.len() + value.len();
         let value = Bytes::copy_from_slice(value);
@@ -140,10 +142,13 @@ fn read_page(snapshot: &Snapshot, placement: &Placement, from: &[u8]) -> Result<
         let home = placement.home(&key);
         let is_purged = matches!(placement.fence(&key), Some((_, Fence::Purging)));
         if !is_purged && keyspace.is_none_or(|name| *name == *home.keyspace) {
-            let place = if is_hints { layout::data(&home.keyspace, &key) } else { stored };
-            records.push(StoredRecord { place, record });
+            let place = if is_hints { layout::data(&home.keyspace, &key) } else { stored.clone() };
+            records.push((stored, StoredRecord { place, record }));
         }
         range.advance().map_err(refused)?;
     }
-    Ok(Page { records, next: None })
+    let unknown = snapshot.unknown();
+    let records = records.into_iter().filter(|(stored, _)| !unknown.contains(stored));
+    let lost = next.is_none().then(|| KeyRange::list(&(&unknown | &snapshot.losses().ranges)));
+    Ok(Page { records: records.map(|(_, it)| it).collect(), next, lost: lost.unwrap_or_default() })
 }

@@ -1,9 +1,10 @@
 //! Takes a decided map into use.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
-use super::{End, Maps, blocking};
+use super::{End, Maps, TICK, blocking};
 use crate::background::in_turns;
 use crate::bug::Bug;
 use crate::cluster::identity::{Identity, State};
@@ -15,6 +16,9 @@ use crate::node::directory;
 use crate::replication::coordinator::Coordinator;
 use crate::replication::replica::ReplicaError;
 
+/// How long a map waits for the rewrite of a corrupt table that it must read.
+const REWRITE_TIMEOUT: Duration = Duration::from_secs(30);
+
 impl Maps {
     /// Uses a decided map from now on, if it is later than the current one.
     pub(super) async fn adopt(self: &Arc<Self>, map: ClusterMap) {
@@ -22,7 +26,13 @@ impl Maps {
         // The thread holds the lock, so that a caller which times out cannot let a second one start.
         let adopted = blocking(move || {
             let _turn = turn;
-            maps.switch_to(map).inspect_err(|error| maps.end(End::Failed(error.to_string())))
+            maps.switch_to(map).inspect_err(|error| {
+                maps.end(if error.is_corruption() {
+                    End::Corrupt
+                } else {
+                    End::Failed(error.to_string())
+                });
+            })
         });
         if let Err(why) = adopted.await {
             self.end(End::Failed(why));
@@ -59,7 +69,13 @@ impl Maps {
         }
         self.requests.add_keyspaces(config.keyspaces.keys());
         let next = placement.now().after(&config, &topology).expect("names were validated");
-        let ahead = in_turns(|| replica.read_ahead(&next))?;
+        let deadline = Instant::now() + REWRITE_TIMEOUT;
+        let ahead = loop {
+            match in_turns(|| replica.read_ahead(&next)) {
+                Err(error) if error.is_corruption() && Instant::now() < deadline => sleep(TICK),
+                ahead => break ahead?,
+            }
+        };
         self.identity.adopt(map, topology, |identity| {
             self.dial(identity);
             let catch_up = directory::catch_up_since(identity, *limits, &next, replica.age());

@@ -12,7 +12,6 @@ use crate::cluster::agreement::Votes;
 use crate::cluster::identity::Identity;
 use crate::node::directory;
 use crate::peer::message::TellMap;
-use crate::replication::coordinator::Coordinator;
 
 /// The shortest time between two checkpoints, each of which costs every member an fsync.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
@@ -97,15 +96,12 @@ impl Maps {
         self.update_identity(|it| it.restored = true).await?;
         self.coordinator.peers.reconnect();
         let (identity, coordinator) = (self.identity.clone(), self.coordinator.clone());
-        let catch_up = move |identity: &Identity| {
-            let Coordinator { replica, placement, limits, .. } = &*coordinator;
-            replica.catch_up_anew(directory::catch_up_since(
-                identity,
-                *limits,
-                &placement.get(),
-                replica.age(),
-            ));
+        let distrust = |identity: &mut Identity| {
+            identity.distrust();
+            true
         };
-        blocking(move || identity.distrust(catch_up)).await
+        let catch_up =
+            move |identity: &Identity| directory::restart_catch_up(identity, &coordinator);
+        blocking(move || identity.demote(distrust, catch_up)).await
     }
 }

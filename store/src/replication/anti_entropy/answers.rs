@@ -13,8 +13,8 @@ use crate::cluster::placement::TreeId;
 use crate::cluster::ring::NodeId;
 use crate::metrics::stats::Stats;
 use crate::peer::message::{
-    Answer, Ask, AskCopies, Children, Done, Forget, KeyHash, Listing, ReplicaWrite, Roots,
-    TreeChildren, TreeList, TreeRoot,
+    Answer, Ask, AskCopies, Children, Done, Forget, KeyHash, KeyRange, Listing, ReplicaWrite,
+    Roots, TreeChildren, TreeList, TreeRoot,
 };
 use crate::replication::merkle::{Bucket, Span};
 use crate::replication::replica::{Listed, Page, Replica, ReplicaError, Source};
@@ -71,7 +71,17 @@ impl Answers {
         let trees = placement.my_trees().filter(|(_, tree)| tree.replicas.contains(other));
         let root = |id| self.replica.trees().root(id).unwrap_or_default();
         let trees = trees.map(|(id, tree)| TreeRoot { tree: tree.name.clone(), root: root(id) });
-        Answer::Roots(Roots { trees: trees.collect(), floor: self.replica.floor() })
+        // Read before the roots, which lack less as the node catches up.
+        let (is_behind, (lost, loss_count)) =
+            (!self.replica.is_whole(), self.replica.lost_ranges());
+        Answer::Roots(Roots {
+            trees: trees.collect(),
+            floor: self.replica.floor(),
+            lost: KeyRange::list(&lost),
+            loss_count,
+            is_behind,
+            deadline_ms: self.replica.longest_deadline().as_millis() as u64,
+        })
     }
 
     fn children(&self, ask: &TreeChildren) -> Result<Answer, String> {

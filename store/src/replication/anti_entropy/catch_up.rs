@@ -15,7 +15,7 @@ use crate::cluster::identity::State;
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::Topology;
 use crate::peer::CallError;
-use crate::peer::message::{Answer, Ask, TellHoldings};
+use crate::peer::message::{Answer, Ask, KeyRange, TellHoldings};
 use crate::replication::replica::Replica;
 
 /// Pause between two rounds while the node has not caught up.
@@ -85,6 +85,7 @@ impl AntiEntropy {
             let asked = self.replica.age();
             match self.peers.call(&member, ask, Instant::now() + HOLDINGS).await {
                 Ok(Answer::Holdings(holdings)) => {
+                    self.inherit_losses(&member, KeyRange::union(&holdings.lost)).await.ok()?;
                     self.replica.receive_holdings(&member, &holdings, asked);
                     return Some((member, holdings));
                 }
@@ -121,7 +122,7 @@ impl AntiEntropy {
                 continue;
             }
             let exchanged = async {
-                if !self.replica.is_complete() {
+                if !self.replica.is_complete() || self.replica.is_repairing() {
                     self.copy_missing(std::slice::from_ref(&other)).await?;
                 }
                 self.compare(&other).await
@@ -177,7 +178,7 @@ impl AntiEntropy {
 /// How complete this node's data is.
 fn reached(replica: &Replica) -> State {
     match replica.members_left() {
-        0 if replica.misplaced_to_hand_over() == 0 => State::Settled,
+        0 if replica.misplaced_to_hand_over() == 0 && !replica.is_repairing() => State::Settled,
         _ if replica.is_complete() => State::Complete,
         _ => State::New,
     }

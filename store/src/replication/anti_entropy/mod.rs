@@ -61,7 +61,8 @@ use crate::peer::gossip::View;
 use crate::peer::grace::Grace;
 use crate::peer::message::{Answer, Ask};
 use crate::peer::{CallError, Peers};
-use crate::replication::replica::Replica;
+use crate::replication::replica::{Replica, ReplicaError};
+use crate::storage::lsm::KeyRanges;
 
 /// Pause between rounds.
 const TICK: Duration = Duration::from_secs(1);
@@ -192,13 +193,26 @@ impl AntiEntropy {
         session.may_defer = may_defer;
         let _under_way = self.grace.enter();
         let began = replica.age();
-        let done = timeout(SESSION, session.run()).await;
-        let tally = done.map_err(|_| RepairError::Late(SESSION))??;
+        let done = timeout(SESSION, session.run_with_state()).await;
+        let (tally, state) = done.map_err(|_| RepairError::Late(SESSION))??;
+        self.inherit_losses(other, state.lost.clone()).await?;
         // With other replicas, another set of keys must be exchanged.
         if tally.refused == 0 && Arc::ptr_eq(&placement, &current.now()) {
             replica.has_exchanged(other, began);
+            replica.note_source(other, began, &state);
         }
         Ok(tally)
+    }
+
+    /// Must precede everything by which this node counts as complete thanks to `source`.
+    async fn inherit_losses(&self, source: &NodeId, lost: KeyRanges) -> Result<(), SessionError> {
+        if lost.is_empty() || self.replica.is_complete() {
+            return Ok(());
+        }
+        let (replica, identity, source) =
+            (self.replica.clone(), self.identity.clone(), source.clone());
+        let inherit = move || replica.inherit_losses(identity.engine().tree(), &source, &lost);
+        Ok(self.background.run(inherit).await?.map_err(ReplicaError::from)?)
     }
 }
 

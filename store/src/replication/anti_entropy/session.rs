@@ -2,6 +2,7 @@
 //! to the local engine, and counts the traffic.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -19,9 +20,11 @@ use crate::mark::Mark;
 use crate::metrics::stats::{Counter, Stats};
 use crate::peer::CallError;
 use crate::peer::message::{
-    Answer, Ask, Listing, OwnCopy, ReplicaRead, ReplicaWrite, TreeChildren, TreeList, TreeRoots,
+    Answer, Ask, KeyRange, Listing, OwnCopy, ReplicaRead, ReplicaWrite, Roots, TreeChildren,
+    TreeList, TreeRoots,
 };
 use crate::replication::merkle::{Bucket, Span};
+use crate::replication::range_repair::SourceState;
 use crate::replication::replica::{Page, Replica, ReplicaError, Source};
 use crate::replication::version::Record;
 
@@ -82,29 +85,39 @@ impl<'a, O: Other> Session<'a, O> {
     /// Exchanges one tree after the other. When this returns, both sides have every record that
     /// either had when it was called, except for keys that were refused.
     pub async fn run(&self) -> Result<Tally, SessionError> {
-        let mut tally = Tally::default();
-        for (id, theirs) in self.roots().await? {
+        Ok(self.run_with_state().await?.0)
+    }
+
+    /// [`Session::run`], which also returns what the other node may have lacked meanwhile.
+    pub(super) async fn run_with_state(&self) -> Result<(Tally, SourceState), SessionError> {
+        let (mut tally, first) = (Tally::default(), self.roots().await?);
+        for (id, theirs) in self.shared_trees(&first)? {
             tally += self.exchange(id, theirs).await?;
         }
-        if !self.replica.is_complete() {
-            // The other node may have forgotten tombstones during the session, so fetch its floor
-            // again.
-            self.roots().await?;
+        // The other node may have forgotten tombstones or lost records during the session.
+        if !self.replica.is_complete() || self.replica.has_losses() {
+            tally.refused += u64::from(self.roots().await?.loss_count != first.loss_count);
         }
         self.stats.exchanges.add();
         tally.sent_bytes = self.sent.get();
         tally.received_bytes = self.received.get();
-        Ok(tally)
+        let (lost, deadline) =
+            (KeyRange::union(&first.lost), Duration::from_millis(first.deadline_ms));
+        Ok((tally, SourceState { lost, is_behind: first.is_behind, deadline }))
     }
 
     /// Fetches the roots of all trees that both nodes share, and takes over the other node's floor.
-    /// An answer without one of the trees is invalid.
-    async fn roots(&self) -> Result<Vec<(TreeId, u64)>, SessionError> {
+    async fn roots(&self) -> Result<Roots, SessionError> {
         let Answer::Roots(roots) = self.ask(Ask::Roots(TreeRoots {})).await? else {
             return Err(CallError::Confused.into());
         };
         self.replica.raise_floor(roots.floor);
-        let told = roots.trees.into_iter().map(|told| (told.tree, told.root));
+        Ok(roots)
+    }
+
+    /// The shared trees with the other node's roots. An answer without one of the trees is invalid.
+    fn shared_trees(&self, roots: &Roots) -> Result<Vec<(TreeId, u64)>, SessionError> {
+        let told = roots.trees.iter().map(|told| (told.tree.clone(), told.root));
         let mut told: BTreeMap<String, u64> = told.collect();
         let mut shared = Vec::new();
         for (id, tree) in self.placement.my_trees() {

@@ -167,6 +167,7 @@ impl Coordinator {
         }
         self.replica
             .answers(home)
+            .and_then(|()| self.replica.check_intact(home, &key))
             .map_err(|error| Failure::Relayed(format!("UNAVAILABLE {error}")))?;
         let (in_progress, stats) = (self.grace.enter(), self.stats.clone());
         let done = move |result: Result<Applied, ReplicaError>| {

@@ -194,7 +194,8 @@ impl Coordinator {
             let names: Vec<&str> = home.primaries.iter().map(NodeId::as_str).collect();
             return Err(Failure::NotReplica(names.join(",")));
         }
-        self.replica.get(&home, key).map_err(|error| Failure::Relayed(error.to_string()))
+        let own = self.replica.copy(&home, key).map(|it| it.map(Encoded::into_record));
+        own.map_err(|error| Failure::Relayed(error.to_string()))
     }
 
     /// Begins a request and executes everything that needs no waiting.

@@ -15,6 +15,7 @@ use crate::replication::hint::{Arrival, Hint, HintId, HintQueue, Payload};
 use crate::replication::layout;
 use crate::replication::version::Record;
 use crate::storage::engine::{Engine, EngineError};
+use crate::storage::lsm::KeyRanges;
 
 /// The number of hints that a start reads at once.
 const PAGE: usize = 512;
@@ -74,7 +75,7 @@ impl Kept {
         let mut from = Some(layout::hints_start());
         while let Some(start) = from {
             let page = engine.scan_range(&start, &layout::hints_end(), PAGE)?;
-            from = page.resume_after.map(|last| layout::after(&last));
+            from = page.resume_after.map(|last| layout::key_after(&last));
             for (place, value) in page.pairs {
                 let Some((owner, sequence)) = layout::hint_place(&place) else { continue };
                 if !Bug::HintNumbersReused.is_planted() {
@@ -152,6 +153,22 @@ impl Kept {
             value.ok().and_then(|it| decode(owner, it)).is_some_and(|hint| unwanted(&hint))
         });
         dropped.into_iter().map(|(_, stored)| self.place(stored)).collect()
+    }
+
+    /// Drops the hints in the `lost` ranges that `engine` no longer has, and returns their keyspaces.
+    pub(super) fn discard_lost(
+        &mut self,
+        engine: &dyn Engine,
+        lost: &KeyRanges,
+    ) -> Vec<KeyspaceId> {
+        self.joined.clear();
+        let Kept { queue, names, in_flight, .. } = self;
+        let dropped = queue.discard(|_, stored| {
+            let place = layout::hint(names[stored.first_owner as usize].as_str(), stored.sequence);
+            let is_durable = !in_flight.contains_key(&stored.sequence);
+            is_durable && lost.contains(&place) && matches!(engine.get(&place), Ok(None))
+        });
+        dropped.into_iter().map(|(_, stored)| stored.keyspace).collect()
     }
 
     /// Reads a durable hint of `owner`.

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use super::{Replica, ReplicaError};
+use crate::bug::Bug;
 use crate::cluster::placement::Home;
 use crate::operation::{Applied, Condition, Operation};
 use crate::peer::message::{Answer, Done, OwnCopy, ReplicaWrite};
@@ -29,6 +30,9 @@ impl Replica {
         let next = |own| {
             if must_be_caught_up(&home, self.placement.me()) {
                 self.answers(&home)?;
+                if !Bug::RepairedAcceptorForgets.is_planted() {
+                    self.check_intact(&home, key)?;
+                }
             }
             Ok(vote(own, self.floor(), message))
         };
@@ -45,6 +49,7 @@ impl Replica {
         done: impl FnOnce(Result<Applied, ReplicaError>) + Send + 'static,
     ) {
         let next = |own: Option<Encoded>| {
+            self.check_intact(home, key)?;
             let mut item = own.as_ref().and_then(|own| own.record().item());
             let applied = operation.apply(&mut item, self.now_ms());
             // `KV.DEL` always leaves a tombstone, and an expired value returns if the clock goes back.

@@ -48,6 +48,7 @@ impl Replica {
     /// Sets the timeout of a client's request, from which the limit of the backlog follows.
     pub(crate) fn set_deadline(&self, deadline: Duration) {
         self.shared.backlog.lock().1 = delay_goal(deadline);
+        self.note_deadline(deadline);
     }
 
     /// Whether the queue of the disk may be full. This is far cheaper than [`Replica::fill`].

@@ -63,6 +63,11 @@ impl Buckets {
         self.slot(keyspace, bucket).counts = counts;
     }
 
+    /// Empties a bucket, and returns what it had.
+    pub(super) fn clear(&mut self, keyspace: KeyspaceId, bucket: Bucket) -> Counts {
+        std::mem::replace(&mut self.change(keyspace, bucket).counts, Counts::EMPTY)
+    }
+
     pub(super) fn mark_changed(&mut self, keyspace: KeyspaceId, bucket: Bucket) {
         self.change(keyspace, bucket);
     }

@@ -51,6 +51,18 @@ pub enum ReplicaError {
         "CATCHINGUP this node may lack data, and answers reads of this key once it has compared with {0}"
     )]
     CatchingUp(String),
+    /// Corruption may have taken the key from this node, which has yet to fetch it.
+    #[error("CATCHINGUP this node's copy may be lost to corruption, and is being repaired")]
+    Lost,
+    /// Corruption may have taken the key from this node, and the others cannot vouch for it.
+    #[error(
+        "CORRUPT this node's copy may be lost to corruption, and too few replicas are intact to repair it; \
+         `KV.REPAIR ACCEPT-LOSS` on this node goes on with what is left"
+    )]
+    Unrepairable,
+    /// The log or the metadata of the node is corrupt, so that any record may be outdated.
+    #[error("ERR {0} is corrupt")]
+    CorruptDirectory(&'static str),
     /// The siblings of the key exceed a limit, because no client merges them; nothing was written.
     #[error("TOOBIG {0}; read them all and write back their merge, with the context of that read")]
     Crowded(SiblingLimit),
@@ -81,6 +93,16 @@ pub enum ReplicaError {
         "UNAVAILABLE keyspace `{0}` is being changed; `schism store members` shows the progress"
     )]
     Fenced(String),
+}
+
+impl ReplicaError {
+    /// Whether stored bytes have failed their checksum, or are gone.
+    pub(crate) fn is_corruption(&self) -> bool {
+        matches!(
+            self,
+            ReplicaError::Engine(EngineError::Damaged { .. }) | ReplicaError::CorruptDirectory(_)
+        )
+    }
 }
 
 impl From<ReadError> for ReplicaError {

@@ -115,6 +115,7 @@ impl Replica {
         let record = Encoded::read(record.clone())?;
         let mut stripe = self.shared.stripe(stripe_of(*token));
         self.admit(home, &arrived.key, &record)?;
+        self.losses.check_writable(place)?;
         let is_it = |flight: &Flight| flight.token == *token && flight.place == *place;
         if stripe.iter().any(is_it) || !load.is_new(place)? {
             return Ok(None);

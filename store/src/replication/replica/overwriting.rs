@@ -56,7 +56,8 @@ impl Replica {
         place: &Place,
         now_ms: u64,
     ) -> Result<Option<Bytes>, ReplicaError> {
-        Ok(self.shared.durable_copy(place)?.and_then(|own| own.visible(now_ms)))
+        let own = self.read_intact(place)?.map(Encoded::read).transpose()?;
+        Ok(own.and_then(|own| own.visible(now_ms)))
     }
 
     /// Begins to write all of these, or none. The receiver gets the result when they are durable or
@@ -82,6 +83,7 @@ impl Replica {
         let mut steps = Vec::with_capacity(writes.len());
         let mut flights = SmallVec::<_, IN_PLACE>::with_capacity(writes.len());
         for write in writes {
+            self.losses.check(write.place).and(self.losses.check_writable(write.place)).ok()?;
             let stripe = rank_of(&stripes, write);
             let flying = stripes[stripe].1.iter().position(|flight| flight.place == *write.place);
             Mark::LocalOverwriteInFlight.hit_if(|| flying.is_some());

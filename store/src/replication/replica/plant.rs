@@ -1,7 +1,7 @@
 //! Opens a replica, and builds its Merkle trees and counters by reading records: all of them, or
 //! those that its [summary](super::summary) does not cover.
 //!
-//! No record is skipped: one that cannot be read, or a damaged block, ends the start with an error that
+//! No record is skipped: one that cannot be read, or a damaged block, ends the attempt with an error that
 //! names it.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64};
@@ -12,6 +12,7 @@ use bytes::Bytes;
 
 use super::backlog::DiskBacklog;
 use super::forgetting::Floor;
+use super::losses::LossState;
 use super::walk::Walk;
 use super::{
     CatchUpState, Replica, ReplicaError, STRIPES, Shared, Step, StoredSummary, Trees, own_kind,
@@ -66,11 +67,12 @@ impl Replica {
         let standing = CatchUpState::new(CatchUp::default());
         let proposals = Queues::default();
         let replica = Replica {
-            actor,
+            actor: ArcSwap::from_pointee(actor),
             record_bytes,
             placement,
             clock,
             standing,
+            losses: LossState::default(),
             proposals,
             fallback_actors: ArcSwap::default(),
             intake: Mutex::default(),

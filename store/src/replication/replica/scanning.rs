@@ -22,12 +22,21 @@ impl Replica {
         let placement = self.placement.now();
         // Must come first: the node may finish catching up after it has listed the keys.
         let early_gaps = (!self.is_complete()).then(|| self.gaps(&placement, first, last));
+        let (lost, loss_count) = self.lost_ranges();
         let mut keys = Vec::new();
         for keyspace in &request.keyspaces {
             last = self.scan_buckets(request, keyspace, (first, last), &mut keys)?;
         }
         keys.retain(|it| Bucket::of(&it.key) <= last);
-        let gaps = early_gaps.unwrap_or_else(|| self.gaps(&placement, first, last));
+        if self.lost_ranges().1 != loss_count {
+            return Err(ReplicaError::Lost);
+        }
+        let mut gaps = early_gaps.unwrap_or_else(|| self.gaps(&placement, first, last));
+        gaps.extend(self.bucket_runs(&lost).into_iter().map(|run| ScanGap {
+            keyspace: run.keyspace.to_string(),
+            first: run.buckets.start().start().0,
+            last: run.buckets.end().end().0,
+        }));
         Ok(ScanPage { last_bucket: last.0.into(), keys, gaps })
     }
 

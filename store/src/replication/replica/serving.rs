@@ -4,7 +4,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::Replica;
+use super::{Replica, ReplicaError};
 use crate::cluster::placement::Home;
 use crate::peer::message::{Answer, Done, OwnCopy, ReplicaRead, ReplicaWrite};
 use crate::replication::version::{Encoded, Record};
@@ -16,20 +16,25 @@ impl Replica {
         let home = self.placement.home(&read.key);
         match self.answers(&home) {
             Err(not_yet) if home.is_mine => Answer::refused(not_yet.to_string()),
-            _ => self.fetch(&home, read),
+            _ => self.answer_with(&home, read, Replica::get_encoded),
         }
     }
 
     /// Returns the stored record, unless the other node knows it or has a newer one.
     pub fn answer_fetch(&self, read: &ReplicaRead) -> Answer {
-        self.fetch(&self.placement.home(&read.key), read)
+        self.answer_with(&self.placement.home(&read.key), read, Replica::stored)
     }
 
-    fn fetch(&self, home: &Home, read: &ReplicaRead) -> Answer {
+    fn answer_with(
+        &self,
+        home: &Home,
+        read: &ReplicaRead,
+        get: impl FnOnce(&Replica, &Home, &[u8]) -> Result<Option<Bytes>, ReplicaError>,
+    ) -> Answer {
         if !home.is_mine {
             return self.not_replica();
         }
-        let record = match self.get_encoded(home, &read.key) {
+        let record = match get(self, home, &read.key) {
             Ok(record) => record,
             Err(error) => return Answer::refused(error.to_string()),
         };

@@ -1,6 +1,7 @@
 //! The catch-up state of a node: whether it answers reads, or may still lack data. Wraps
 //! [`CatchUp`] in locks and real time.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -74,6 +75,7 @@ impl Replica {
             self.standing.must_copy.store(!catch_up.is_complete(), Ordering::Release);
             *standing = catch_up;
         });
+        self.losses.known().repair.restart(self.age());
     }
 
     /// Refuses reads of keys of `home` if this node may lack acknowledged writes to them.
@@ -116,7 +118,7 @@ impl Replica {
     pub fn catching_up_with(&self) -> usize {
         let is_settled = self.standing.is_settled.load(Ordering::Acquire);
         let left = self.members_left();
-        if is_settled { left } else { left.max(1) }
+        if is_settled && !self.is_repairing() { left } else { left.max(1) }
     }
 
     /// Notes that the directory records the end of catching up.
@@ -127,7 +129,9 @@ impl Replica {
 
     /// The nodes with which an exchange is still missing, and would count if it began now.
     pub fn owed_exchanges(&self) -> Vec<NodeId> {
-        self.standing.lock().due(self.age()).cloned().collect()
+        let mut owed: BTreeSet<NodeId> = self.standing.lock().due(self.age()).cloned().collect();
+        owed.extend(self.repair_sources());
+        owed.into_iter().collect()
     }
 
     /// The members that have not yet reported the misplaced records they hold.

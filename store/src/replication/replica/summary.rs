@@ -125,6 +125,12 @@ impl Summarizer {
         }
     }
 
+    /// Replaces the whole summary, because parts of it may be lost.
+    pub(crate) fn rebuild(&self) {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner).first_bytes = None;
+        self.save_if_large();
+    }
+
     fn is_due(&self) -> bool {
         let shared = &self.replica.shared;
         let changed =
@@ -219,9 +225,10 @@ impl Replica {
         Chunk { keyspaces: keyspaces.collect() }
     }
 
+    /// The buckets whose records may differ from what the trees cover.
     fn buckets_in_flight(&self) -> BTreeSet<(KeyspaceId, Bucket)> {
         let ids = keyspace_ids(&self.placement.get());
-        let mut buckets = BTreeSet::new();
+        let mut buckets = self.frozen_buckets();
         for number in 0..STRIPES {
             buckets.extend(self.shared.stripe(number).iter().filter_map(|flight| {
                 Some((*ids.get(layout::keyspace_of(&flight.place)?)?, Bucket::at(flight.token)))
@@ -230,7 +237,8 @@ impl Replica {
         buckets
     }
 
-    /// Leaves a trace of a load in the log, which its records bypass. *Requires* that they are in flight.
+    /// Leaves a trace in the log of a load or a rewrite, which bypass it. *Requires* that their records are in
+    /// flight or frozen.
     pub(super) fn announce_load(&self) -> Result<(), ReplicaError> {
         if !self.shared.is_summarized.load(SeqCst) {
             return Ok(());

@@ -162,7 +162,7 @@ async fn a_write_in_flight_is_joined_with_but_not_read() {
 async fn a_record_delivered_twice_is_acknowledged_only_once_it_is_durable() {
     let engine = Arc::new(Slow::default());
     let replica = Arc::new(open(&engine));
-    let record = Record::Siblings(Siblings::new(replica.actor.clone(), Some(value("a"))));
+    let record = Record::Siblings(Siblings::new(replica.actor(), Some(value("a"))));
     let joins: Vec<tokio::task::JoinHandle<_>> = [record.clone(), record]
         .map(|record| {
             let (replica, home) = (replica.clone(), replica.placement.home(b"k"));

@@ -3,7 +3,7 @@
 //! Pages begin small and double, unless the caller says what it [expects](Walk::expect). They stay small,
 //! because requests wait for each. Removed keys count against a page, so it can be empty before the end.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use bytes::Bytes;
 
@@ -48,16 +48,15 @@ impl<'a> Walk<'a> {
         buckets: &RangeInclusive<Bucket>,
         after: Option<&Bytes>,
     ) -> Walk<'a> {
-        let start = layout::bucket_start(keyspace, *buckets.start());
-        let after = after.map(|key| layout::after(&layout::data(keyspace, key)));
+        let Range { start, end } = layout::bucket_range(keyspace, buckets);
+        let after = after.map(|key| layout::key_after(&layout::data(keyspace, key)));
         let from = Some(after.map_or(start.clone(), |after| after.max(start)));
-        let end = bucket_end(keyspace, *buckets.end());
         Walk { engine, keyspace, from, end, page: *PAGE.start(), skipped: 0 }
     }
 
     /// Ends the iteration early, after this bucket.
     pub(super) fn end_with(&mut self, bucket: Bucket) {
-        self.end = bucket_end(self.keyspace, bucket);
+        self.end = layout::bucket_range(self.keyspace, &(bucket..=bucket)).end;
         self.from.take_if(|from| *from >= self.end);
     }
 
@@ -76,7 +75,7 @@ impl<'a> Walk<'a> {
         let Some(from) = self.from.take() else { return Ok(None) };
         let RangePage { pairs, skipped, resume_after, .. } =
             self.engine.scan_range(&from, &self.end, self.page)?;
-        self.from = resume_after.map(|last| layout::after(&last));
+        self.from = resume_after.map(|last| layout::key_after(&last));
         self.skipped += skipped;
         self.page = (self.page * 2).min(*PAGE.end()).max(self.page);
         let page = pairs.into_iter().map(|(stored, record)| Ok((self.key(&stored)?, record)));
@@ -90,13 +89,5 @@ impl<'a> Walk<'a> {
             Some((bucket, key)) if Bucket::of(&key) == bucket => Ok(key),
             _ => Err(ReplicaError::Misplaced { place: stored.escape_ascii().to_string() }),
         }
-    }
-}
-
-/// The first storage key beyond `bucket`.
-fn bucket_end(keyspace: &str, bucket: Bucket) -> Bytes {
-    match bucket.0.checked_add(1) {
-        Some(next) => layout::bucket_start(keyspace, Bucket(next)),
-        None => layout::keyspace_end(keyspace),
     }
 }

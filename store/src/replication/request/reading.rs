@@ -224,7 +224,7 @@ impl Request {
         let reading = self.reading.as_mut().expect("the request has a read phase");
         // A stand-in holds what an absent primary missed, not what a primary that is catching up
         // lacks. Its answer would let the read miss records of the other replicas.
-        let lacks_data = error.is_catching_up();
+        let lacks_data = error.lacks_data();
         reading.failed(node, error);
         // Once the read has its quorum, no other node is asked.
         if reading.is_decided {

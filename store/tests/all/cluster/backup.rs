@@ -24,7 +24,7 @@ const VERSION_2: &[u8] = include_bytes!("../../../testdata/archive/version-2.bac
 const BEGIN: &[u8] = b"\r\n\x12";
 const FREEZE: &[u8] = b"\r\n\x18";
 
-type Contents = BTreeMap<Bytes, Vec<Bytes>>;
+pub(super) type Contents = BTreeMap<Bytes, Vec<Bytes>>;
 
 /// The keyspaces of the fixture, with `n` replicas.
 fn keyspaces(n: usize) -> String {
@@ -48,7 +48,7 @@ fn expected(keys: &[(&str, &[&str])]) -> Contents {
     keys.iter().map(|(key, values)| (bytes(key), values.iter().map(bytes).collect())).collect()
 }
 
-async fn backup(address: SocketAddr, without: &[&str]) -> Result<Vec<u8>, BackupError> {
+pub(super) async fn backup(address: SocketAddr, without: &[&str]) -> Result<Vec<u8>, BackupError> {
     let without: Vec<String> = without.iter().map(ToString::to_string).collect();
     let backup = move || {
         let mut snapshot = ClusterSnapshot::take(&Cluster::connect(address)?, &without)?;
@@ -62,7 +62,7 @@ async fn backup(address: SocketAddr, without: &[&str]) -> Result<Vec<u8>, Backup
     spawn_blocking(backup).await.unwrap()
 }
 
-async fn stored(fleet: &Fleet) -> Contents {
+pub(super) async fn stored(fleet: &Fleet) -> Contents {
     contents(&backup(fleet.client(1), &[]).await.unwrap()).unwrap()
 }
 

@@ -9,6 +9,7 @@ mod changes;
 mod client_memory;
 mod convergence;
 mod conversion;
+mod corruption;
 mod datacentres;
 mod deployment;
 mod failed_engine;

@@ -213,7 +213,11 @@ impl World {
     /// Answers a prepare or an accept.
     pub(crate) fn serve_vote(&mut self, me: usize, back: Return, key: Key, message: Encoded) {
         let home = self.home_seen_by(me, key);
-        if let Err(refusal) = self.read(me, key, None)
+        if let Err(refusal) = self.check_readable(me, key) {
+            return self.answer(me, back, Err(refusal));
+        }
+        let is_intact = self.check_intact(me, key, Flaw::VotesInLostRange);
+        if let Err(refusal) = is_intact.and_then(|()| self.read_stored(me, key, None))
             && (!home.is_mine || must_be_caught_up(&home, &self.nodes[me].id))
         {
             return self.answer(me, back, Err(refusal));

@@ -132,21 +132,18 @@ fn check_unreachable(disk: &Disk, facts: &TableFacts, at: &str) {
     };
     let quarantine = &table.shared.quarantine;
     let (number, to) = (NUMBER, facts.largest.clone());
-    let whole =
-        DamagedRange { table: number, path: path(), offset, after: None, to, released: false };
+    let whole = DamagedRange { table: number, path: path(), offset, after: None, to };
     assert_eq!(quarantine.list(), [whole], "{at}");
     let (before, behind) = (&b"a"[..], [&facts.largest[..], b"x"].concat());
-    for release in [false, true] {
-        for key in [&facts.smallest[..], b"key 00007", &facts.largest] {
-            assert!(is_damage_of_the_table(&get(&table, key).expect_err(at)));
-            assert!(is_damage_of_the_table(&walk(&table, Access::Scan, key).expect_err(at)));
-            let merged = walk(&table, Access::Merge, key);
-            assert_eq!(merged.is_ok_and(|entries| entries.is_empty()), release, "{at}");
+    for key in [&facts.smallest[..], b"key 00007", &facts.largest] {
+        assert!(is_damage_of_the_table(&get(&table, key).expect_err(at)));
+        for access in [Access::Scan, Access::Merge] {
+            assert!(is_damage_of_the_table(&walk(&table, access, key).expect_err(at)));
         }
-        assert_eq!((get(&table, before).unwrap(), get(&table, &behind).unwrap()), (None, None));
-        assert_eq!(walk(&table, Access::Scan, &behind).unwrap(), []);
-        assert!(quarantine.release(NUMBER, offset));
+        assert_eq!(walk(&table, Access::Tolerant, key).unwrap(), [], "{at}");
     }
+    assert_eq!((get(&table, before).unwrap(), get(&table, &behind).unwrap()), (None, None));
+    assert_eq!(walk(&table, Access::Scan, &behind).unwrap(), []);
 }
 
 #[test]
@@ -230,7 +227,7 @@ impl Flipped {
         }
         let ranges = table.shared.quarantine.list();
         let [range] = &ranges[..] else { panic!("expected one damaged block: {ranges:?}") };
-        assert_eq!((range.table, range.offset, range.released), (NUMBER, offset, false));
+        assert_eq!((range.table, range.offset), (NUMBER, offset));
         assert_eq!(range.path, path());
         Flipped { table, model, range: range.clone() }
     }
@@ -255,16 +252,13 @@ impl Flipped {
         assert_eq!(self.table.shared.quarantine.list().len(), 1);
     }
 
-    /// Checks that a merge skips exactly this range once it is released, while other reads still fail.
-    fn check_release(&self) {
-        let quarantine = &self.table.shared.quarantine;
-        assert!(quarantine.held().contains(&NUMBER));
-        assert!(quarantine.release(NUMBER, self.range.offset));
-        assert!(!quarantine.held().contains(&NUMBER));
+    /// Checks that a tolerant cursor skips exactly this range, while other reads still fail.
+    fn check_skipping(&self) {
+        assert!(self.table.shared.quarantine.held().contains(&NUMBER));
         for from in [&b""[..], &self.range.to, b"key 00070"] {
             let rest = expected(&self.model, from);
             let rest: Vec<_> = rest.into_iter().filter(|(key, _)| !self.holds(key)).collect();
-            assert_eq!(walk(&self.table, Access::Merge, from).unwrap(), rest);
+            assert_eq!(walk(&self.table, Access::Tolerant, from).unwrap(), rest);
         }
         assert!(walk(&self.table, Access::Scan, b"").is_err());
         assert!(
@@ -277,12 +271,12 @@ impl Flipped {
 }
 
 #[test]
-fn a_damaged_block_is_held_with_the_keys_it_had_and_left_out_once_they_are_repaired() {
+fn a_damaged_block_is_held_with_the_keys_it_had_and_only_a_tolerant_cursor_skips_it() {
     for (partition, block) in [(0, 0), (0, 1), (1, 0), (2, 2)] {
         let flipped =
             Flipped::at(|table| table.guide(partition).unwrap().index().place(block).offset);
         flipped.check_range(2);
-        flipped.check_release();
+        flipped.check_skipping();
     }
 }
 
@@ -291,11 +285,11 @@ fn a_damaged_guide_holds_its_whole_partition() {
     for partition in [0, 1] {
         let flipped = Flipped::at(|table| table.top().place(partition).offset);
         flipped.check_range(8);
-        flipped.check_release();
+        flipped.check_skipping();
     }
     let last = Flipped::at(|table| table.top().place(table.top().len() - 1).offset);
     last.check_range(1);
-    last.check_release();
+    last.check_skipping();
 }
 
 #[test]

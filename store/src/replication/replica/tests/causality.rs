@@ -58,7 +58,7 @@ async fn a_refused_write_writes_nothing_and_gives_no_dot() {
         let merging = landed(&engine, replica.update(&home, &key, &seen, merge)).await;
         let (merged, _) = merging.unwrap();
         assert_eq!(merged.values(), ["merged"], "{causality}");
-        let counter = merged.context().vector().counter(&replica.actor);
+        let counter = merged.context().vector().counter(&replica.actor());
         assert_eq!(counter, 1, "{causality}: a refused write must not use a counter");
     }
 }
@@ -139,7 +139,7 @@ async fn a_record_of_another_kind_is_refused() {
     let replica = open_with(&engine, "policy: siblings, causality: server-vector").unwrap();
     let key = key();
     let home = replica.placement.home(b"k");
-    let sent = Record::Siblings(Siblings::new(replica.actor.clone(), Some(value("sent"))));
+    let sent = Record::Siblings(Siblings::new(replica.actor(), Some(value("sent"))));
     let refused = landed(&engine, replica.join(&home, &key, sent)).await;
     assert!(matches!(refused, Err(ReplicaError::Kind { .. })), "{refused:?}");
     assert_eq!(replica.get(&home, b"k").unwrap(), None);

@@ -99,7 +99,7 @@ fn a_counter_that_no_honest_client_brought_about_is_kept_with_its_tombstone() {
     let engine = Arc::new(Slow::default());
     let replica = open(&engine);
     let home = replica.placement.home(b"k");
-    let forged: Context = [(replica.actor.clone(), 1 << 62)].into_iter().collect();
+    let forged: Context = [(replica.actor(), 1 << 62)].into_iter().collect();
     let (tombstone, _) = landed(&engine, replica.update(&home, &key(), &forged, None)).unwrap();
     assert_eq!(replica.tombstones(), 0, "a tombstone that must stay does not count");
     let listed = [(key(), tombstone.digest())];

@@ -1,0 +1,66 @@
+//! Runs with corruption violate no property, and those with a flaw do.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::flaw::Flaw;
+use crate::journal::Journal;
+use crate::plan::Plan;
+use crate::run::Run;
+use crate::{SEED, find_violation, is_well_alone, number_from_environment};
+
+/// Each policy twice, within and beyond what is tolerable.
+const QUICK_SEEDS: Range<u64> = 9..15;
+const SLOW_SEEDS: u64 = 300;
+
+#[expect(clippy::print_stderr, reason = "the test runner captures it")]
+fn check(seeds: Range<u64>) -> BTreeMap<&'static str, u64> {
+    let mut counts = BTreeMap::new();
+    for seed in seeds {
+        let Run { world, violations } =
+            Run::of(Plan::with_corruption(seed, None), Journal::default());
+        let repeat = format!("{SEED}={seed} cargo test --test simulation corruption_runs");
+        assert!(violations.is_empty(), "{}\nto repeat it: {repeat}", violations.join("\n"));
+        for (what, count) in world.corruption.counts {
+            *counts.entry(what).or_default() += count;
+        }
+    }
+    eprintln!("{counts:?}");
+    counts
+}
+
+#[test]
+fn corruption_runs_violate_no_property() {
+    match number_from_environment(SEED) {
+        Some(seed) => is_well_alone(Plan::with_corruption(seed, None)),
+        None => assert!(check(QUICK_SEEDS)["lost range"] >= 3),
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn further_runs_with_corruption_violate_no_property() {
+    let runs = number_from_environment("SCHISM_TEST_SEEDS").unwrap_or(0).max(SLOW_SEEDS);
+    let counts = check(0..runs);
+    let files = ["table", "log", "MANIFEST", "identity"];
+    let repairs = ["lost range", "lost hint", "corrupt tail", "set aside", "accepted loss"];
+    for what in files.into_iter().chain(repairs) {
+        assert!(counts.get(what).is_some_and(|it| *it > runs / 50), "{what} is rare: {counts:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn flaws_of_repair_are_caught() {
+    for (flaw, by, hint) in [
+        (Flaw::LostRangeReadsAbsent, "register: invalid", 0),
+        (Flaw::LostRangeReadsAbsent, "has missed", 0),
+        (Flaw::VotesInLostRange, "consensus: invalid", 0),
+        (Flaw::ActorKeptAfterLoss, "was given to", 0),
+        (Flaw::SourcesAssumedIntact, "", 0),
+        (Flaw::LossesNotInherited, "", 0),
+        (Flaw::CorruptTailIgnored, "", 0),
+    ] {
+        find_violation(Plan::with_corruption, flaw, by, hint, 10_000);
+    }
+}
