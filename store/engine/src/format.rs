@@ -10,7 +10,7 @@
 //! segment   segment header | record* | zeros, to the length allocated ahead
 //!
 //! segment header, 40 bytes
-//!   0  magic           8  "schlog" 0 3
+//!   0  magic           8  "schlog" 0 4
 //!   8  number          8  of the segment, as in its name
 //!  16  first sequence  8  of the first record, if there will be one
 //!  24  synced          8  the last sequence known to be durable when this was made
@@ -23,8 +23,10 @@
 //!   8  sequence        8  of the batch; one more than that of the record before, never 0
 //!  16  synced          8  the last sequence known to be durable when this was written
 //!  24  payload crc     4  of the payload, begun from the salt
-//!  28  payload            entry*: one batch
+//!  28  payload            entry*: one batch; then 0xFF, if one of the last four bytes is zero
 //! ```
+//!
+//! So a record that ends in four zeros was never written completely, whatever its values are.
 //!
 //! `synced` distinguishes a torn tail from damage. If a later record states that the bad one was synced, the
 //! bad one was once complete and is now damaged. If none does, it was never promised to be durable and may be
@@ -40,9 +42,15 @@
 use bytes::{Buf, BufMut};
 
 use super::cursor::EntryRef;
+use super::migration::strip_log_magic;
 
 /// Magic number of a log segment.
-pub(super) const LOG_MAGIC: [u8; 8] = *b"schlog\0\x03";
+pub(super) const LOG_MAGIC: [u8; 8] = *b"schlog\0\x04";
+
+/// A record that ends in so many zeros is torn.
+pub(super) const UNWRITTEN_BYTES_MIN: usize = 4;
+/// Ends a payload that could otherwise look torn.
+const TERMINATOR: u8 = 0xFF;
 
 /// Size of a segment header.
 pub(super) const SEGMENT_HEADER_BYTES: usize = 40;
@@ -87,6 +95,7 @@ pub(super) fn take_entry<'a>(input: &mut &'a [u8]) -> Option<EntryRef<'a>> {
     };
     let key = take_string(input)?;
     let value = if is_put { Some(take_string(input)?) } else { None };
+    *input = input.strip_prefix(&[TERMINATOR]).unwrap_or(input);
     Some((key, value))
 }
 
@@ -128,7 +137,7 @@ impl SegmentHeader {
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<SegmentHeader> {
-        let mut input = unseal(bytes.get(..SEGMENT_HEADER_BYTES)?)?.strip_prefix(&LOG_MAGIC)?;
+        let mut input = strip_log_magic(unseal(bytes.get(..SEGMENT_HEADER_BYTES)?)?)?;
         Some(SegmentHeader {
             number: input.try_get_u64_le().ok()?,
             first_sequence: input.try_get_u64_le().ok()?,
@@ -194,6 +203,10 @@ pub(super) fn put_record<'a>(
     for (key, value) in entries {
         put_entry(out, key, value);
     }
+    if out[begin + RECORD_HEADER_BYTES..].iter().rev().take(UNWRITTEN_BYTES_MIN).any(|it| *it == 0)
+    {
+        out.put_u8(TERMINATOR);
+    }
     let payload = &out[begin + RECORD_HEADER_BYTES..];
     let payload_bytes = u32::try_from(payload.len());
     let payload_bytes =
@@ -227,6 +240,17 @@ mod tests {
             assert_eq!(RecordHeader::decode(&two, 5), None, "bit {bit}");
             two[bit / 8] ^= 1 << (bit % 8);
         }
+    }
+
+    #[test]
+    fn the_fixture_of_version_4_is_written_and_read() {
+        let stored = include_bytes!("../../testdata/log-4");
+        let header = SegmentHeader { number: 3, first_sequence: 9, synced: 6, salt: 7 };
+        let (mut written, entry) = (header.encode(), (&b"key"[..], Some(&[0; 8][..])));
+        put_record(&mut written, 7, 9, 8, [entry].into_iter());
+        assert_eq!((&written[..], SegmentHeader::decode(stored)), (&stored[..], Some(header)));
+        let mut payload = &stored[SEGMENT_HEADER_BYTES + RECORD_HEADER_BYTES..];
+        assert_eq!((take_entry(&mut payload), payload), (Some(entry), &[][..]));
     }
 
     #[test]

@@ -312,7 +312,7 @@ fn the_background_scrub_resumes_at_its_stored_position() {
 fn a_corrupt_last_record_is_recorded_and_a_torn_one_is_not() {
     let disk = ModelDisk::new();
     let tree = open_by_hand(&disk, options()).unwrap();
-    tree.commit(batch(&[("key", Some(&"value".repeat(150)))])).unwrap();
+    tree.commit(batch(&[("key", Some(&("value".repeat(150) + "\0\0\0\0\0")))])).unwrap();
     let log = Path::new(DIRECTORY).join(&names(&disk, "log-")[0]);
     let has_corrupt_tail = |change: &dyn Fn(&mut Vec<u8>)| {
         let mut files = disk.files();

@@ -81,7 +81,7 @@ impl<'n> Recovery<'n> {
             let (path, offset) = (last.path().display(), last.offset());
             tracing::warn!(
                 %path, offset, torn_bytes = bytes, next_sequence, ?segments,
-                "truncating a torn log tail that was never synced"
+                "truncating the incomplete end of the log"
             );
             drop_segments(directory, segments)?;
         }

@@ -7,7 +7,8 @@ use instrumentation::bug::Bug;
 use super::super::cursor::EntryRef;
 use super::super::directory::Directory;
 use super::super::format::{
-    RECORD_HEADER_BYTES, RecordHeader, SEGMENT_HEADER_BYTES, SegmentHeader, crc, take_entry,
+    RECORD_HEADER_BYTES, RecordHeader, SEGMENT_HEADER_BYTES, SegmentHeader, UNWRITTEN_BYTES_MIN,
+    crc, take_entry,
 };
 use super::segment::Segment;
 use super::window::Window;
@@ -15,8 +16,6 @@ use crate::interface::EngineError;
 
 /// The unit in which a disk writes, or loses a write.
 const SECTOR_BYTES: u64 = 512;
-/// A record may end in a few zeros of its own. More count as bytes that were never written.
-const UNWRITTEN_BYTES_MIN: usize = 4;
 
 /// Reads the records of one segment. Order of calls: `begin [run] (torn_bytes | calls_synced)*`.
 pub(super) struct Replay {
@@ -124,7 +123,8 @@ impl Replay {
         let header = self.record_at(self.offset)?;
         let length = header.map_or(RECORD_HEADER_BYTES as u64, RecordHeader::record_bytes);
         let Some(record) = self.window.get(self.offset, length as usize)? else { return Ok(true) };
-        let is_blank = |part: &[u8]| !part.is_empty() && part.iter().all(|byte| *byte == 0);
+        let is_blank =
+            |part: &[u8]| part.len() >= UNWRITTEN_BYTES_MIN && part.iter().all(|byte| *byte == 0);
         let first_bytes = (SECTOR_BYTES - self.offset % SECTOR_BYTES).min(length);
         let (first, later) = record.split_at(first_bytes as usize);
         Ok(is_blank(&record[record.len() - UNWRITTEN_BYTES_MIN..])
