@@ -5,8 +5,18 @@ import json
 import statistics
 import subprocess
 import time
+from pathlib import Path
 
-from nodes import CLIENT_PORTS, QUORUM, Client, Cluster, info, load, wait_for, wire_bytes
+from nodes import (
+    CLIENT_PORTS,
+    QUORUM,
+    Client,
+    Cluster,
+    info,
+    load,
+    wait_for,
+    wire_bytes,
+)
 
 VALUE_BYTES = 1000
 SCRUBBED_RECORDS = 200_000
@@ -51,7 +61,8 @@ def scrub(cluster: Cluster) -> str:
         command += ["--address", f"127.0.0.1:{CLIENT_PORTS + 1}", "--mix", mix, "--rates", "closed-loop"]
         command += ["--records", str(SCRUBBED_RECORDS), "--value-bytes", str(VALUE_BYTES)]
         result = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
-        return float(result["steps"][0]["throughput"])
+        measured = json.loads(Path(result["calls"][0]["directory"], "bench.json").read_text())
+        return float(measured["steps"][0]["ok_per_second"])
 
     def run_round(mix: str, has_scrub: bool) -> float:
         cluster.stop(*cluster.nodes)
