@@ -1,14 +1,14 @@
 # Bug: new files are synced, but not the directory with their names.
 suite: directory-unsynced
 about: >-
-  Four nodes that often write tables, with one copy of each key. All lose power, and with it the names of some
-  files. A node that lacks a file cannot start any more.
+  One node that often writes tables. It loses power, and with it the names of some files. It has no replica to
+  repair them from, and cannot start any more.
 
 bug: directory-unsynced
 found-by: crashes
 
 cluster:
-  nodes: 4
+  nodes: 1
   sync: always
   memtable-bytes: 4000
   keyspaces:
@@ -22,4 +22,4 @@ workloads:
 phases: { warm-up: 200ms, faults: 700ms, recovery: 200ms, quiesce: 1300ms }
 
 faults:
-  - power-loss: { at-once: all, at: 500ms, lasting: 50ms }
+  - power-loss: { at: 500ms, lasting: 50ms }

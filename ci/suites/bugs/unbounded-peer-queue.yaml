@@ -21,6 +21,6 @@ workloads:
     clients: 600
     rate: { 0s: 40, 1s: 40, 1100ms: 1200, 4s: 1200, 4100ms: 40 }
 
-phases: { warm-up: 1s, faults: 3500ms, recovery: 3s, quiesce: 15s }
+phases: { warm-up: 1s, faults: 3500ms, recovery: 4500ms, quiesce: 15s }
 
 waive: [{ gap: low-load, reason: the load exceeds the capacity of the link on purpose }]
