@@ -56,6 +56,7 @@ use rand::rngs::{ChaCha8Rng, SysRng};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use tracing::field;
 
 use crate::client::server;
 use crate::cluster::identity::Identity;
@@ -150,15 +151,9 @@ impl Node {
             settings.map = Some(join::ask(&config, &transport, settings.found.as_ref()).await?);
         }
         let active = settings.config(&config);
-        let opened = open::coordinator(
-            &config,
-            settings,
-            transport,
-            &engine,
-            machine.clock.clone(),
-            &mut random,
-        )
-        .await;
+        let clock = machine.clock.clone();
+        let opened =
+            open::coordinator(&config, settings, transport, &engine, clock, &mut random).await;
         let open::Opened { coordinator, identity, gate, summarizer } = opened.map_err(unusable)?;
         identity.read(|identity| warnings::log(&config, identity));
         // The actual addresses: with port 0 the operating system chose the ports.
@@ -167,8 +162,7 @@ impl Node {
         let (stop, draining) = (CancellationToken::new(), CancellationToken::new());
         let mut loops = JoinSet::new();
         let anti_entropy =
-            tasks::anti_entropy(&coordinator, identity).map_err(StartError::Thread)?;
-        let anti_entropy = Arc::new(anti_entropy);
+            Arc::new(tasks::anti_entropy(&coordinator, identity).map_err(StartError::Thread)?);
         let requests = Arc::new(Requests::new(active.keyspaces.keys()));
         let identity = anti_entropy.identity.clone();
         let maps =
@@ -176,6 +170,7 @@ impl Node {
         let maps = Arc::new(maps);
         let serving = stop.child_token();
         loops.spawn(fail_stop::watch(engine.clone(), serving.clone()));
+        loops.spawn(seal::follow_log(engine.clone(), serving.clone()));
         loops.spawn(summarizer.clone().run(stop.clone()));
         tasks::begin(&mut loops, &coordinator, &anti_entropy, &maps, nodes, &mut random, &serving);
         let repairer = Arc::new(repairer::Repairer {
@@ -198,15 +193,14 @@ impl Node {
             budget.clone(),
         );
         let figures = Arc::new(figures);
-        let metrics_at = collectors.as_ref().and_then(|it| it.local_addr().ok());
+        let metrics = collectors.as_ref().and_then(|it| it.local_addr().ok()).map(field::display);
         if let Some(collectors) = collectors {
             let readiness = readiness::check(coordinator.clone(), engine.clone(), draining.clone());
             loops.spawn(tasks::serve_http(collectors, figures.clone(), readiness, stop.clone()));
         }
         let info = info::Info::new(&config, figures, maps.clone());
-        let coordinates = coordinator.clone();
         let front = front::ClientHandler {
-            coordinator: coordinates,
+            coordinator: coordinator.clone(),
             backups: backup::Sessions::new(engine.clone()),
             anti_entropy,
             repairer,
@@ -218,14 +212,12 @@ impl Node {
             refusal_turns: front::RefusalTurns::default(),
             maps: maps.clone(),
         };
-        let front = Arc::new(front);
-        let metrics = metrics_at.map(tracing::field::display);
         tracing::info!(node = config.node, clients = %at, nodes = %nodes_at, metrics, "serving");
         Ok(Node {
             machine,
             config,
             coordinator,
-            front,
+            front: Arc::new(front),
             engine,
             summarizer,
             clients,

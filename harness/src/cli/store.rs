@@ -127,9 +127,8 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     say(&seen.to_string())?;
     if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
         say(
-            "A node reads every key when it starts, and exits if it finds this corruption. If other nodes have\n\
-             replicas of its keys, start it with an empty directory: it fetches its data from them.\n\
-             Otherwise `schism store salvage` recovers what is readable.\n",
+            "A node repairs this corruption from the other replicas when it finds it, or at `KV.REPAIR`.\n\
+             If there are none, `schism store salvage` recovers what is readable.\n",
         )?;
     }
     let is_damaged = seen.damage().next().is_some() || matches!(seen.start, Start::Fails(_));

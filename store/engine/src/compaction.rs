@@ -122,7 +122,9 @@ impl Tree {
         let bytes = done.iter().map(|table| table.facts().bytes).sum::<u64>();
         self.counters.merged_bytes.fetch_add(bytes, Relaxed);
         self.publish_merge(&task.edit(done))?;
-        inputs.iter().for_each(|(_, table)| self.retire(table));
+        for (_, table) in &inputs {
+            self.retire(table);
+        }
         Ok(())
     }
 

@@ -29,7 +29,9 @@ impl Tree {
         assert!(self.change_hook.set(hook).is_ok(), "the hook is set only once");
     }
 
-    pub(super) fn announce_change(&self) {
+    /// Calls that hook.
+    #[doc(hidden)]
+    pub fn announce_change(&self) {
         self.change_hook.get().inspect(|hook| hook(self));
     }
 

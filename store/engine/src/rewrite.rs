@@ -188,14 +188,13 @@ struct Output<'a> {
 impl Output<'_> {
     /// Hides an older entry, and keeps a copy.
     fn discard(&mut self, key: &[u8], value: &[u8]) -> Result<(), EngineError> {
-        let (_, copy) = match &mut self.discarded {
-            Some(discarded) => discarded,
-            None => {
-                let directory = self.tree.directory.create_child(DISCARDED)?;
-                let (path, shape) = (directory.table(self.number), self.tree.options.table);
-                let copy = TableWriter::create(&**directory.vfs(), path, self.number, shape)?;
-                self.discarded.insert((directory, copy))
-            }
+        let (_, copy) = if let Some(discarded) = &mut self.discarded {
+            discarded
+        } else {
+            let directory = self.tree.directory.create_child(DISCARDED)?;
+            let (path, shape) = (directory.table(self.number), self.tree.options.table);
+            let copy = TableWriter::create(&**directory.vfs(), path, self.number, shape)?;
+            self.discarded.insert((directory, copy))
         };
         copy.add(key, Some(value))?;
         self.writer.add(key, None)

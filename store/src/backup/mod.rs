@@ -79,6 +79,9 @@ pub enum BackupError {
     /// A node cannot be reached, or replied with an error.
     #[error("{0}")]
     Cluster(String),
+    /// Corruption has taken too many copies of some keys.
+    #[error("{0}")]
+    Corrupt(String),
 }
 
 type Result<T> = std::result::Result<T, BackupError>;

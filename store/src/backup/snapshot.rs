@@ -139,8 +139,9 @@ impl ClusterSnapshot {
                 let lacking = lost.iter().filter(|(_, ranges)| ranges.contains(&range.start));
                 let lacking: Vec<&str> = lacking.map(|(node, _)| *node).collect();
                 if lacking.len() >= *copies {
-                    return Err(BackupError::Cluster(format!(
-                        "corruption has taken keys of `{keyspace}` from {}: run `KV.REPAIR` there, and try again",
+                    return Err(BackupError::Corrupt(format!(
+                        "CORRUPT too few copies of some keys of `{keyspace}` are intact. Try again once `INFO` shows \
+                         `lost_ranges:0` on {}; `unrepairable_ranges` need `KV.REPAIR ACCEPT-LOSS` there",
                         lacking.join(", ")
                     )));
                 }

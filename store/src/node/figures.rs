@@ -143,7 +143,7 @@ impl Figures {
                 "schism_lost_ranges",
                 "Key ranges that corruption has taken from this node, which refuses reads of them.",
             )
-            .reads(replica.lost_ranges().0.len())
+            .reads(self.engine.tree().damaged().len() + replica.lost_ranges().0.len())
             .shown(Section::Replication, "lost_ranges"),
             Metric::gauge(
                 "schism_unrepairable_ranges",

@@ -11,7 +11,7 @@ use super::corruption::has_others;
 use super::directory;
 use super::maps::{End, Maps, blocking};
 use crate::cluster::identity::{Identity, IdentityFile, State};
-use crate::cluster::topology::DEFAULT_KEYSPACE;
+use crate::cluster::ring::Token;
 use crate::config::Config;
 use crate::events::Mechanism;
 use crate::replication::coordinator::Coordinator;
@@ -56,9 +56,9 @@ impl Repairer {
                 let is_stuck = matches!(failure, Some(ReplicaError::CorruptDirectory(_)));
                 if has_news || (!is_stuck && (failure.is_some() || replica.has_losses())) {
                     failure = self.step(false).await.err();
-                    failure
-                        .iter()
-                        .for_each(|it| tracing::warn!("failed to repair corruption: {it}"));
+                    if let Some(error) = &failure {
+                        tracing::warn!("failed to repair corruption: {error}");
+                    }
                 }
                 if scrubbed.elapsed() >= IDENTITY_SCRUB_INTERVAL {
                     scrubbed = Instant::now();
@@ -127,18 +127,15 @@ impl Repairer {
         Ok(())
     }
 
-    /// The range of `default`, if the cluster refuses writes there and no member has had a record of it.
+    /// The ranges of the keyspaces of which no member has had a record. Only other members can confirm that.
     fn unused_ranges(&self) -> KeyRanges {
-        let Coordinator { placement, is_default_configured, .. } = &*self.coordinator;
-        let is_closed = !is_default_configured && placement.get().has_one_default_replica(b"");
-        // A node that catches up may not have heard from the other members yet.
-        let is_unused = self
-            .identity
-            .read(|it| it.state != State::New && !it.roster.used.contains(DEFAULT_KEYSPACE));
-        (is_closed && is_unused)
-            .then(|| layout::keyspace_range(DEFAULT_KEYSPACE))
-            .into_iter()
-            .collect()
+        // A node that catches up may not have heard from them yet.
+        if self.identity.read(|it| it.state == State::New || !has_others(&self.config, it)) {
+            return KeyRanges::new();
+        }
+        let (used, placement) = (self.maps.used_keyspaces(), self.coordinator.placement.now());
+        let names = placement.homes_at(Token(0)).map(|home| &*home.keyspace);
+        names.filter(|name| !used.contains(*name)).map(layout::keyspace_range).collect()
     }
 
     async fn scrub_identity(self: &Arc<Self>) -> Result<(), String> {

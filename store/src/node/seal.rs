@@ -14,15 +14,19 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 
 use crate::cluster::identity::Identity;
 use crate::storage::lsm::{Lsm, Tree};
 
 /// The name of the file by which a node recognises a restored data directory.
 pub const SEAL_FILE: &str = "SEAL";
-/// The shortest time between two replacements. The loss of writes within it may go unnoticed.
+/// The shortest time between two replacements. A copy from within it may go unnoticed.
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(50);
 /// Seals of one second differ in length, because rsync skips a file whose size and second match.
 const PADDINGS: usize = 64;
@@ -83,6 +87,21 @@ pub(super) fn maintain(engine: &Lsm, directory: &Path, boot: u64) {
     let renew =
         move |tree: &Tree| seal.lock().unwrap_or_else(PoisonError::into_inner).renew_if_due(tree);
     engine.tree().set_change_hook(Box::new(renew));
+}
+
+/// Replaces the seal after the last of a series of writes too, so that a start notices if the log has lost them.
+pub(super) async fn follow_log(engine: Arc<Lsm>, stop: CancellationToken) {
+    let mut sealed = engine.tree().durable_sequence();
+    let mut previous = sealed;
+    while stop.run_until_cancelled(sleep(2 * RENEWAL_INTERVAL)).await.is_some() {
+        let durable = engine.tree().durable_sequence();
+        if durable == previous && durable > sealed {
+            let engine = engine.clone();
+            spawn_blocking(move || engine.tree().announce_change()).await.ok();
+            sealed = durable;
+        }
+        previous = durable;
+    }
 }
 
 struct Seal {

@@ -20,10 +20,7 @@
 //! "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
-
-use bytes::Bytes;
 
 use super::layout;
 use super::merkle::Bucket;
@@ -216,15 +213,15 @@ fn by_home<'a>(
     placement: &'a Placement,
     ranges: &'a KeyRanges,
 ) -> impl Iterator<Item = (&'a Home, KeyRanges)> {
-    let arcs = placement.arcs(Token(0), Token(u64::MAX)).filter(|_| !ranges.is_empty());
-    arcs.flat_map(move |(first, last)| {
-        placement.homes_at(last).filter_map(move |home| {
-            let arc = layout::bucket_range(&home.keyspace, &(Bucket::at(first)..=Bucket::at(last)));
-            let clip = |it: &Range<Bytes>| {
-                it.start.clone().max(arc.start.clone())..it.end.clone().min(arc.end.clone())
-            };
-            let part: KeyRanges = ranges.overlapping(&arc).map(clip).collect();
-            (!part.is_empty()).then_some((&**home, part))
+    let by_keyspace = placement.homes_at(Token(0)).flat_map(|home| {
+        let all = ranges.overlapping(layout::keyspace_range(&home.keyspace));
+        all.filter_map(move |it| Some((home, it, layout::buckets_in(&home.keyspace, it)?)))
+    });
+    by_keyspace.flat_map(move |(any, range, buckets)| {
+        placement.arcs(buckets.start().start(), buckets.end().end()).map(move |(first, last)| {
+            let arc = layout::bucket_range(&any.keyspace, &(Bucket::at(first)..=Bucket::at(last)));
+            let part = range.start.clone().max(arc.start)..range.end.clone().min(arc.end);
+            (&**placement.home_at(any.keyspace_id, last), KeyRanges::from([part]))
         })
     })
 }

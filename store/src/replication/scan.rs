@@ -44,7 +44,15 @@ impl Scan<'_> {
                     quorum.add(node, None);
                 }
                 if quorum.progress() != Progress::Met {
-                    return Some(format!("scan of keyspace `{}`: {quorum}", home.keyspace));
+                    let reasons = self.pages.iter().filter_map(|(node, page)| {
+                        let gap = page.gap(home, first, last).filter(|it| !it.error.is_empty())?;
+                        Some(format!("; {node}: {}", gap.error))
+                    });
+                    let reasons: String = reasons.collect();
+                    return Some(format!(
+                        "scan of keyspace `{}`: {quorum}{reasons}",
+                        home.keyspace
+                    ));
                 }
             }
         }
@@ -73,10 +81,15 @@ impl Scan<'_> {
 
     /// The primaries whose listings count for all tokens from `first` to `last`.
     fn replicas(&self, home: &Home, first: Token, last: Token) -> impl Iterator<Item = &NodeId> {
-        let overlaps = move |gap: &ScanGap| {
-            gap.first <= last.0 && first.0 <= gap.last && *gap.keyspace == *home.keyspace
-        };
         let pages = self.pages.iter().filter(|(node, _)| home.primaries.contains(node));
-        pages.filter(move |(_, page)| !page.gaps.iter().any(overlaps)).map(|(node, _)| node)
+        pages.filter(move |(_, page)| page.gap(home, first, last).is_none()).map(|(node, _)| node)
+    }
+}
+
+impl ScanPage {
+    /// The first gap in the keyspace of `home` that has a token from `first` to `last`.
+    fn gap(&self, home: &Home, first: Token, last: Token) -> Option<&ScanGap> {
+        let overlaps = |gap: &&ScanGap| gap.first <= last.0 && first.0 <= gap.last;
+        self.gaps.iter().filter(overlaps).find(|gap| *gap.keyspace == *home.keyspace)
     }
 }

@@ -186,8 +186,8 @@ fn find_violation(
     let mut others = Vec::new();
     for seed in (hint..within).chain(0..hint) {
         let run = Run::of(plan(seed, Some(flaw)), Journal::default());
-        if run.violations.iter().any(|violation| violation.contains(by)) {
-            eprintln!("{flaw:?}, {by:?}: caught by seed {seed}");
+        if let Some(violation) = run.violations.iter().find(|it| it.contains(by)) {
+            eprintln!("{flaw:?}: caught by seed {seed}: {violation}");
             return;
         }
         others.extend(run.violations);

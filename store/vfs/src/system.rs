@@ -194,7 +194,8 @@ impl VfsFile for SystemFile {
 
     fn evict(&self, offset: u64, length: u64) {
         let advice = PosixFadviseAdvice::POSIX_FADV_DONTNEED;
-        if let Err(error) = posix_fadvise(&self.file, offset as i64, length as i64, advice) {
+        let (offset, length) = (offset.cast_signed(), length.cast_signed());
+        if let Err(error) = posix_fadvise(&self.file, offset, length, advice) {
             tracing::debug!(%error, "failed to drop pages from the cache");
         }
     }

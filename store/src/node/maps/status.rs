@@ -1,6 +1,6 @@
 //! Exchanges maps and [`Status`] reports with the other members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -244,6 +244,12 @@ impl Maps {
         {
             push_latest(&mut history.addresses, address);
         }
+    }
+
+    /// The keyspaces of which any member is known to have had records.
+    pub(crate) fn used_keyspaces(&self) -> BTreeSet<String> {
+        self.record_used_keyspaces();
+        self.volatile().roster.used.clone()
     }
 
     /// Notes the keyspaces of which this node has records. The others must know them after it has died.

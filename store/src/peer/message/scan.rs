@@ -51,4 +51,7 @@ pub(crate) struct ScanGap {
     pub(crate) first: u64,
     #[prost(fixed64, tag = "3")]
     pub(crate) last: u64,
+    /// The error that a read there would get.
+    #[prost(string, tag = "4")]
+    pub(crate) error: String,
 }

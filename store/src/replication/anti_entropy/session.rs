@@ -233,7 +233,10 @@ impl<'a, O: Other> Session<'a, O> {
         match self.replica.list(id, buckets, after).await {
             Ok(ours) => Ok(Found::Keys(ours, Page { keys, more })),
             Err(why) => {
-                tracing::warn!("anti-entropy skipped some buckets: {why}");
+                // The engine has logged corruption already.
+                if !why.is_corruption() {
+                    tracing::warn!("anti-entropy skipped some buckets: {why}");
+                }
                 Ok(Found::Unlisted)
             }
         }

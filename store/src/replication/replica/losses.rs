@@ -50,7 +50,7 @@ pub(super) struct KnownLosses {
 /// Which of the remaining ranges a node gives up.
 #[derive(Default)]
 pub(crate) struct Dismissal {
-    /// Those that never had a record.
+    /// The unrepairable ones among these, which never had a record.
     pub(crate) unused: KeyRanges,
     /// Those of other replicas, because this node has had no misplaced records.
     pub(crate) is_foreign_empty: bool,
@@ -226,9 +226,10 @@ impl Replica {
             .partition(|((keyspace, bucket), hash)| self.bucket_hash(keyspace, *bucket) == *hash);
         let range =
             |(keyspace, it): (Arc<str>, Bucket)| layout::bucket_range(&keyspace, &(it..=it));
-        let restored = &same.into_keys().map(range).collect() | &dismissal.unused;
+        let restored = same.into_keys().map(range).collect();
         repair.narrow_to(without(repair.lost().clone(), &restored));
         let mut remaining = repair.remaining(&self.placement.now());
+        remaining.unrepairable = without(remaining.unrepairable, &dismissal.unused);
         if dismissal.is_foreign_empty {
             remaining.foreign.clear();
         }

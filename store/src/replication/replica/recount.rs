@@ -184,7 +184,9 @@ impl Replica {
         if !division.trees.iter().any(|tree| trees.is_mine(*tree)) {
             shared.misplaced.fetch_sub((counts.live + counts.tombstones).into(), Relaxed);
         }
-        steps.iter().for_each(|step| shared.note(step));
+        for step in steps {
+            shared.note(step);
+        }
     }
 
     /// The hash of a bucket over all trees; 0 if its keyspace is gone.

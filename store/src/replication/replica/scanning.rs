@@ -22,7 +22,7 @@ impl Replica {
         let placement = self.placement.now();
         // Must come first: the node may finish catching up after it has listed the keys.
         let early_gaps = (!self.is_complete()).then(|| self.gaps(&placement, first, last));
-        let (lost, loss_count) = self.lost_ranges();
+        let (lost_ranges, loss_count) = self.lost_ranges();
         let mut keys = Vec::new();
         for keyspace in &request.keyspaces {
             last = self.scan_buckets(request, keyspace, (first, last), &mut keys)?;
@@ -32,11 +32,17 @@ impl Replica {
             return Err(ReplicaError::Lost);
         }
         let mut gaps = early_gaps.unwrap_or_else(|| self.gaps(&placement, first, last));
-        gaps.extend(self.bucket_runs(&lost).into_iter().map(|run| ScanGap {
-            keyspace: run.keyspace.to_string(),
-            first: run.buckets.start().start().0,
-            last: run.buckets.end().end().0,
-        }));
+        let unrepairable = &lost_ranges & &self.remaining_losses().unrepairable;
+        for (ranges, error) in
+            [(unrepairable, ReplicaError::Unrepairable), (lost_ranges, ReplicaError::Lost)]
+        {
+            gaps.extend(self.bucket_runs(&ranges).into_iter().map(|run| ScanGap {
+                keyspace: run.keyspace.to_string(),
+                first: run.buckets.start().start().0,
+                last: run.buckets.end().end().0,
+                error: error.to_string(),
+            }));
+        }
         Ok(ScanPage { last_bucket: last.0.into(), keys, gaps })
     }
 
@@ -87,6 +93,7 @@ impl Replica {
                     keyspace: home.keyspace.to_string(),
                     first: first.0,
                     last: last.0,
+                    error: String::new(),
                 });
             }
         }

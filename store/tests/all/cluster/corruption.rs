@@ -1,5 +1,6 @@
 //! Tests that nodes repair corrupt files, and never answer with less than they have acknowledged.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
@@ -178,7 +179,10 @@ async fn keys_without_an_intact_copy_fail_until_the_loss_is_accepted() {
         until_unrepairable(&fleet, node, ONE).await;
         fleet.until(node, &["GET", &key(OTHER)], |it| *it == bulk(&value(OTHER))).await;
     }
-    backup(fleet.client(1), &[]).await.expect_err("a backup must not omit keys");
+    let error = backup(fleet.client(1), &[]).await.expect_err("a backup must not omit keys");
+    assert!(error.to_string().contains("CORRUPT"), "{error}");
+    let is_corrupt = |it: &Reply| matches!(it, Reply::Error(it) if it.contains("CORRUPT"));
+    fleet.until(1, &["SCAN", "0", "COUNT", "10000"], is_corrupt).await;
     for node in 1..=3 {
         let accept = async || {
             fleet.ask(node, &["KV.REPAIR", "ACCEPT-LOSS"]).await;
@@ -234,7 +238,12 @@ async fn a_backup_takes_corrupt_records_from_the_other_replicas() {
 #[tokio::test]
 #[ignore = "slow tier"]
 async fn a_node_with_a_corrupt_manifest_or_a_missing_file_keeps_its_files_and_catches_up() {
+    // A keyspace that could lose keys with one disk, but has none.
     let mut fleet = three().await;
+    let unused = serde_yaml::from_str("{ cache: { policy: lww, n: 3, r: 1, w: 1 } }");
+    let unused: BTreeMap<String, store::Keyspace> = unused.unwrap();
+    fleet.restart(&[1, 2, 3], |config| config.keyspaces.clone_from(&unused)).await;
+    fleet.until_settled(&[1, 2, 3]).await;
     for (round, prefix) in (1..).zip(["MANIFEST", "log"]) {
         fleet.stop(1).await;
         match prefix {
@@ -245,6 +254,19 @@ async fn a_node_with_a_corrupt_manifest_or_a_missing_file_keeps_its_files_and_ca
         assert_has_all(&fleet, 1).await;
         assert_eq!(files(&fleet, 1, "corrupt-").len(), round);
     }
+}
+
+#[tokio::test]
+#[ignore = "slow tier"]
+async fn the_seal_covers_the_last_write_once_the_node_is_idle() {
+    let fleet = filled(1, "policy: lww, n: 1, r: 1, w: 1").await;
+    let sealed = || {
+        let seal = fs::read_to_string(fleet.config(1).data.join(store::node::SEAL_FILE));
+        seal.ok()?.split_whitespace().nth(2)?.parse::<u64>().ok()
+    };
+    // A new directory has one sequence number for each write.
+    let writes = fleet.count(1, "engine_writes").await;
+    eventually("a later seal", async || sealed().filter(|it| *it >= writes).ok_or(writes)).await;
 }
 
 #[tokio::test]

@@ -8,10 +8,11 @@ use bytes::Bytes;
 use store::Sync;
 use store::node::remove_corruption;
 use store::replication::layout;
+use store::replication::merkle::Bucket;
 use store::replication::replica::ReplicaError;
 use store::storage::engine::{Batch, EngineError};
 use store::storage::lsm::vfs::{ModelDisk, Vfs};
-use store::storage::lsm::{Bounds, Compression, Options, Shape, TableShape, Tree};
+use store::storage::lsm::{Bounds, Compression, KeyRanges, Options, Shape, TableShape, Tree};
 
 use crate::disk::Change;
 use crate::letter::Key;
@@ -44,6 +45,15 @@ fn options() -> Options {
 /// The storage key of a record.
 pub(super) fn record_place(key: Key) -> Bytes {
     layout::data(KEYS[key].name, name(key).as_bytes())
+}
+
+/// The part of `ranges` in the buckets of the simulated keys. The rest is empty, and would only take time.
+pub(super) fn near_keys(ranges: &KeyRanges) -> KeyRanges {
+    let around = |key: Key| {
+        let bucket = Bucket::of(name(key).as_bytes());
+        layout::bucket_range(KEYS[key].name, &(bucket..=bucket))
+    };
+    ranges & &(0..KEYS.len()).map(around).collect()
 }
 
 /// The storage key of the hint with this number.

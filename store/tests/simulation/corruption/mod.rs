@@ -52,6 +52,8 @@ struct NodeDamage {
     repair: RangeRepair,
     /// Whether the files may have corruption that the node has not found yet.
     is_latent: bool,
+    /// Whether the log has lost its end, and some record could not be read since.
+    is_cut: bool,
     /// When it last started or lost a range.
     changed: Micros,
     /// The state of the other replica in each comparison, by its index and the time at which it began.
@@ -70,7 +72,8 @@ impl Plan {
     /// The faults of [`Plan::new`], with corruption. The seeds take the policies of registers in turn.
     fn with_corruption(seed: u64, flaw: Option<Flaw>) -> Plan {
         let (policy, shape) = (seed % 3, seed / 3 % 4);
-        let extent = if seed / 12 % 2 == 0 { Extent::Tolerable } else { Extent::Unlimited };
+        let extent =
+            if (seed / 12).is_multiple_of(2) { Extent::Tolerable } else { Extent::Unlimited };
         let (nodes, levels) = match shape {
             0 => (3, counts(3, 2, 2)),
             1 => (5, counts(3, 2, 2)),
@@ -88,7 +91,7 @@ impl Plan {
             settings,
             changes: [].into(),
             clients_in: None,
-            is_reshaped: extent == Extent::Unlimited && shape == 1 && seed / 24 % 2 == 0,
+            is_reshaped: extent == Extent::Unlimited && shape == 1 && (seed / 24).is_multiple_of(2),
             is_safe: true,
             has_crashes: true,
             has_consensus,

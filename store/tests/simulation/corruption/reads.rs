@@ -15,7 +15,12 @@ impl World {
     /// Checks all answers so far, and then accepts what cannot be repaired. *Requires* an idle cluster.
     pub(crate) fn conclude_corruption(&mut self) -> Vec<String> {
         let Some(extent) = self.plan.corruption else { return Vec::new() };
-        let mut violations = self.check_registers();
+        // Faults may have failed every operation so far. The final check has the last reads too.
+        let is_answered = |it: &Operation| {
+            KEYS[it.key].policy == Policy::Register && matches!(it.outcome, Outcome::Ok(_))
+        };
+        let has_answers = self.clients.operations.iter().any(is_answered);
+        let mut violations = if has_answers { self.check_registers() } else { Vec::new() };
         violations.extend(self.check_reads());
         if self.accept_losses() {
             self.corruption.count("accepted loss");
@@ -47,12 +52,13 @@ impl World {
             let values = record.iter().flat_map(|it| it.record().values());
             let values: BTreeSet<u64> = values.map(|it| number(&it)).collect();
             let all = || operations.iter().filter(|it| it.key == key);
-            let is_missed = |write: &&&Operation| match policy {
-                // All clocks agree, so a write wins over those that began before it.
-                Policy::Lww => !all()
-                    .filter(|it| it.began >= write.began)
-                    .any(|later| later.is_write() && values == later.value().into_iter().collect()),
-                _ => {
+            let is_missed = |write: &&&Operation| {
+                if policy == Policy::Lww {
+                    // All clocks agree, so a write wins over those that began before it.
+                    !all().filter(|it| it.began >= write.began).any(|later| {
+                        later.is_write() && values == later.value().into_iter().collect()
+                    })
+                } else {
                     let is_replaced = |value| all().any(|it| it.saw().contains(&value));
                     write.value().is_some_and(|it| !values.contains(&it) && !is_replaced(it))
                         || write.saw().iter().any(|it| values.contains(it))

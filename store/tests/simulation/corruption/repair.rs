@@ -11,7 +11,7 @@ use store::replication::version::{Actor, Record};
 use store::storage::lsm::{KeyRanges, Losses, Tree};
 
 use super::NodeDamage;
-use super::files::{hint_place, record_place};
+use super::files::{hint_place, near_keys, record_place};
 use crate::agenda::Micros;
 use crate::disk::Change;
 use crate::flaw::Flaw;
@@ -70,20 +70,29 @@ impl World {
             lost_ranges(files.tree(), node.cluster.placement(me)).expect("the disk does not fail");
         let (mut repair, changed) = (RangeRepair::default(), self.agenda.now());
         repair.note_deadline(Duration::from_micros(DEADLINE));
-        repair.lose(&lost, Duration::ZERO);
-        *damage =
-            NodeDamage { files: Some(files), repair, is_latent, changed, ..NodeDamage::default() };
+        repair.lose(&near_keys(&lost), Duration::ZERO);
+        let is_cut = damage.is_cut || is_set_aside || losses.has_corrupt_tail;
+        *damage = NodeDamage {
+            files: Some(files),
+            repair,
+            is_latent,
+            is_cut,
+            changed,
+            ..NodeDamage::default()
+        };
         for (happened, what) in
             [(is_set_aside, "set aside"), (losses.has_corrupt_tail, "corrupt tail")]
         {
             happened.then(|| self.corruption.count(what));
         }
-        self.reload(me, is_set_aside || losses.has_corrupt_tail);
+        self.reload(me);
     }
 
-    /// Takes the records and hints from the files. They differ only by what is gone, unless the log was `cut`.
-    fn reload(&mut self, me: usize, is_cut: bool) {
-        let tree = self.corruption.nodes[me].files.as_ref().expect("it is up").tree();
+    /// Takes the records and hints from the files. They differ only by what is gone, unless the log was cut.
+    fn reload(&mut self, me: usize) {
+        let damage = &mut self.corruption.nodes[me];
+        let (tree, is_cut) = (damage.files.as_ref().expect("it is up").tree(), damage.is_cut);
+        damage.is_cut &= (0..KEYS.len()).any(|key| tree.get(&record_place(key)).is_err());
         let (disk, mut has_lost) = (&mut self.nodes[me].disk, false);
         for key in 0..KEYS.len() {
             let Ok(stored) = tree.get(&record_place(key)) else { continue };
@@ -116,7 +125,8 @@ impl World {
         let durable = self.nodes[me].disk.copies.get(&key).map(Record::encode);
         assert!(
             stored == durable || self.plan.flaw.is_some(),
-            "the engine of n{} has {stored:?}",
+            "seed {}: the engine of n{} has {stored:?} instead of {durable:?}",
+            self.plan.seed,
             me + 1
         );
         Ok(())
@@ -143,8 +153,9 @@ impl World {
         }
         let scrubs = self.corruption.nodes[me].is_latent && self.random.random_range(0..12) == 0;
         match self.remove_corruption(me, scrubs) {
-            Ok(lost) if lost.is_empty() => {}
-            Ok(lost) => self.lose_ranges(me, &lost),
+            Ok(lost) if !lost.is_empty() => self.lose_ranges(me, &lost),
+            Ok(_) if self.corruption.nodes[me].is_cut => self.reload(me),
+            Ok(_) => {}
             Err(error) => {
                 assert!(matches!(error, ReplicaError::CorruptDirectory(_)), "{error}");
                 self.stop(me, true);
@@ -176,7 +187,7 @@ impl World {
         self.note(|| format!("n{} loses {lost:?}", me + 1));
         self.corruption.count("lost range");
         self.add_losses(me, lost);
-        self.reload(me, false);
+        self.reload(me);
         if !self.has(Flaw::ActorKeptAfterLoss) {
             let epoch = self.number() << 16;
             self.nodes[me].actor = Actor::new(Node::name(me), epoch);
@@ -188,7 +199,7 @@ impl World {
 
     fn add_losses(&mut self, me: usize, lost: &KeyRanges) {
         let (damage, now) = (&mut self.corruption.nodes[me], self.agenda.now());
-        damage.repair.lose(lost, self.nodes[me].age(now));
+        damage.repair.lose(&near_keys(lost), self.nodes[me].age(now));
         damage.changed = now;
         self.store_losses(me, self.corruption.nodes[me].repair.lost().clone());
     }
@@ -202,14 +213,13 @@ impl World {
         }
     }
 
-    /// What is left of the lost ranges of a node. The keyspace `default` has no keys here.
+    /// What is left of the lost ranges of a node.
     fn remaining(&self, me: usize) -> Remaining {
         let (repair, node) = (&self.corruption.nodes[me].repair, &self.nodes[me]);
         if repair.lost().is_empty() {
             return Remaining::default();
         }
         let mut remaining = repair.remaining(node.cluster.placement(me));
-        remaining.unrepairable.remove(store::replication::layout::keyspace_range("default"));
         if node.identity().topologies.len() == 1 {
             remaining.foreign.clear();
         }

@@ -15,17 +15,21 @@ const SLOW_SEEDS: u64 = 300;
 
 #[expect(clippy::print_stderr, reason = "the test runner captures it")]
 fn check(seeds: Range<u64>) -> BTreeMap<&'static str, u64> {
-    let mut counts = BTreeMap::new();
+    let (mut counts, mut failures) = (BTreeMap::new(), Vec::new());
     for seed in seeds {
         let Run { world, violations } =
             Run::of(Plan::with_corruption(seed, None), Journal::default());
-        let repeat = format!("{SEED}={seed} cargo test --test simulation corruption_runs");
-        assert!(violations.is_empty(), "{}\nto repeat it: {repeat}", violations.join("\n"));
+        if let Some(violation) = violations.first() {
+            eprintln!("seed {seed}: {violation}");
+            failures.push(seed);
+        }
         for (what, count) in world.corruption.counts {
             *counts.entry(what).or_default() += count;
         }
     }
     eprintln!("{counts:?}");
+    let repeat = format!("{SEED}=N cargo test --test simulation corruption_runs");
+    assert!(failures.is_empty(), "seeds {failures:?} violate a property; to repeat one: {repeat}");
     counts
 }
 
@@ -41,7 +45,8 @@ fn corruption_runs_violate_no_property() {
 #[ignore = "slow tier"]
 fn further_runs_with_corruption_violate_no_property() {
     let runs = number_from_environment("SCHISM_TEST_SEEDS").unwrap_or(0).max(SLOW_SEEDS);
-    let counts = check(0..runs);
+    let first = number_from_environment(SEED).unwrap_or(0);
+    let counts = check(first..first + runs);
     let files = ["table", "log", "MANIFEST", "identity"];
     let repairs = ["lost range", "lost hint", "corrupt tail", "set aside", "accepted loss"];
     for what in files.into_iter().chain(repairs) {
@@ -53,13 +58,13 @@ fn further_runs_with_corruption_violate_no_property() {
 #[ignore = "slow tier"]
 fn flaws_of_repair_are_caught() {
     for (flaw, by, hint) in [
-        (Flaw::LostRangeReadsAbsent, "register: invalid", 0),
-        (Flaw::LostRangeReadsAbsent, "has missed", 0),
-        (Flaw::VotesInLostRange, "consensus: invalid", 0),
-        (Flaw::ActorKeptAfterLoss, "was given to", 0),
-        (Flaw::SourcesAssumedIntact, "", 0),
-        (Flaw::LossesNotInherited, "", 0),
-        (Flaw::CorruptTailIgnored, "", 0),
+        (Flaw::LostRangeReadsAbsent, "register: invalid", 117),
+        (Flaw::LostRangeReadsAbsent, "has missed", 95),
+        (Flaw::VotesInLostRange, "consensus: invalid", 718),
+        (Flaw::ActorKeptAfterLoss, "was given to", 12),
+        (Flaw::SourcesAssumedIntact, "is lost", 89),
+        (Flaw::LossesNotInherited, "is lost", 383),
+        (Flaw::CorruptTailIgnored, "has missed", 1533),
     ] {
         find_violation(Plan::with_corruption, flaw, by, hint, 10_000);
     }
