@@ -123,7 +123,7 @@ pub(super) fn check_losses(
     Ok(())
 }
 
-/// Returns the ranges that `engine` has lost. *Requires* that the identity has recorded [`check_losses`].
+/// Returns the ranges that `tree` has lost. *Requires* that the identity has recorded `check_losses`.
 ///
 /// A corrupt last record may have been a write of any key, or a torn one. Keys that this node alone
 /// acknowledges do not count, because an operator would have to accept their loss after a mere crash.
