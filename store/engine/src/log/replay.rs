@@ -120,15 +120,18 @@ impl Replay {
     /// Whether an interrupted write explains the next record: the file ends in it, or its end or one of its
     /// sectors is still zero.
     pub(super) fn looks_torn(&mut self) -> Result<bool, EngineError> {
+        // A batch has more than a header, and does not end in zeros.
+        if self.torn_bytes()? <= RECORD_HEADER_BYTES as u64 {
+            return Ok(true);
+        }
         let header = self.record_at(self.offset)?;
         let length = header.map_or(RECORD_HEADER_BYTES as u64, RecordHeader::record_bytes);
         let Some(record) = self.window.get(self.offset, length as usize)? else { return Ok(true) };
-        let is_blank =
-            |part: &[u8]| part.len() >= UNWRITTEN_BYTES_MIN && part.iter().all(|byte| *byte == 0);
+        let is_blank = |part: &[u8]| part.iter().all(|byte| *byte == 0);
         let first_bytes = (SECTOR_BYTES - self.offset % SECTOR_BYTES).min(length);
         let (first, later) = record.split_at(first_bytes as usize);
         Ok(is_blank(&record[record.len() - UNWRITTEN_BYTES_MIN..])
-            || is_blank(first)
+            || (first.len() >= UNWRITTEN_BYTES_MIN && is_blank(first))
             || later.chunks(SECTOR_BYTES as usize).any(is_blank))
     }
 
