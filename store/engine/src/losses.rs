@@ -1,5 +1,5 @@
-//! What corruption has taken from a directory. The manifest records it until the layer above has fetched the
-//! keys from other replicas.
+//! The key ranges that corruption has taken from a directory. The manifest records them until the layer above
+//! has fetched the keys from other replicas.
 //!
 //! The engine reads a lost key as absent, so that it can be written again. Only these records tell it from a
 //! key that was never written.

@@ -81,7 +81,7 @@ impl Rewrite<'_> {
         &self.lost
     }
 
-    /// What is wrong with the blocks and indexes of the table.
+    /// Returns the errors of the table's corrupt blocks and indexes.
     pub fn errors(&self) -> &[EngineError] {
         &self.errors
     }

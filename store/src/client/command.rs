@@ -28,7 +28,7 @@ pub type Keys = SmallVec<Bytes, 1>;
 /// Keys and their values, usually one pair.
 pub type Pairs = SmallVec<(Bytes, Bytes), 1>;
 
-/// What `KV.REPAIR` covers.
+/// The scope of `KV.REPAIR`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RepairScope {
     /// The records that this node shares with the named one.

@@ -129,7 +129,7 @@ impl Repairer {
 
     /// The ranges of the keyspaces of which no member has had a record. Only other members can confirm that.
     fn unused_ranges(&self) -> KeyRanges {
-        // A node that catches up may not have heard from them yet.
+        // A node that catches up may not have received their reports yet.
         if self.identity.read(|it| it.state == State::New || !has_others(&self.config, it)) {
             return KeyRanges::new();
         }

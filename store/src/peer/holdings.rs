@@ -43,7 +43,7 @@ pub struct Holdings {
     /// records.
     #[prost(bool, tag = "5")]
     pub is_settled: bool,
-    /// The longest request deadline, in milliseconds, of any member it has heard of.
+    /// The longest request deadline, in milliseconds, that any member has reported to the sender.
     #[prost(uint64, tag = "6")]
     pub deadline_ms: u64,
     /// How often the topology has changed, as far as it knows.

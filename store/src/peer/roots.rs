@@ -20,7 +20,7 @@ pub struct Roots {
     /// Whether it has yet to catch up, and may lack any record.
     #[prost(bool, tag = "5")]
     pub is_behind: bool,
-    /// The longest request deadline, in milliseconds, of any member it has heard of.
+    /// The longest request deadline, in milliseconds, that any member has reported to the sender.
     #[prost(uint64, tag = "6")]
     pub deadline_ms: u64,
 }

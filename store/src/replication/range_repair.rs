@@ -57,7 +57,7 @@ pub struct SourceState {
     pub deadline: Duration,
 }
 
-/// What is left of the lost ranges. Trees share the buckets at their ends, so the sets may overlap there.
+/// The lost ranges that are not repaired yet. Trees share the buckets at their ends, so the sets may overlap there.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Remaining {
     /// The ranges that wait for an exchange.

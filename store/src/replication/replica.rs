@@ -122,7 +122,7 @@ impl Replica {
         Ok(self.get_encoded(home, key)?.map(Encoded::read).transpose()?)
     }
 
-    /// What is stored for `key`, which in a lost range may be less than this node has acknowledged.
+    /// Returns the stored record of `key`. In a lost range, it may lack writes that this node has acknowledged.
     pub fn get(&self, home: &Home, key: &[u8]) -> Result<Option<Record>, ReplicaError> {
         Ok(self.stored(home, key)?.map(Encoded::read).transpose()?.map(Encoded::into_record))
     }

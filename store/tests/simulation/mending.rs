@@ -60,10 +60,10 @@ impl World {
         me: usize,
         owner: &NodeId,
         id: HintId,
-        heard: &Result<Reply, CallError>,
+        reply: &Result<Reply, CallError>,
     ) {
         self.nodes[me].sent.remove(&id);
-        match heard {
+        match reply {
             Ok(Reply::Done) => self.drop_hint(me, owner, id),
             Err(CallError::Refused(_)) => {
                 let node = &mut self.nodes[me];
@@ -145,9 +145,9 @@ impl World {
         other: usize,
         key: Key,
         began: Micros,
-        heard: Result<Reply, CallError>,
+        reply: Result<Reply, CallError>,
     ) {
-        let Ok(Reply::Copy(theirs)) = self.check_readable(me, key).and(heard) else { return };
+        let Ok(Reply::Copy(theirs)) = self.check_readable(me, key).and(reply) else { return };
         let theirs = theirs.map(Encoded::into_record);
         match theirs.clone() {
             Some(record) => {

@@ -117,16 +117,16 @@ impl<'a, O: Other> Session<'a, O> {
 
     /// The shared trees with the other node's roots. An answer without one of the trees is invalid.
     fn shared_trees(&self, roots: &Roots) -> Result<Vec<(TreeId, u64)>, SessionError> {
-        let told = roots.trees.iter().map(|told| (told.tree.clone(), told.root));
-        let mut told: BTreeMap<String, u64> = told.collect();
+        let their_roots = roots.trees.iter().map(|it| (it.tree.clone(), it.root));
+        let mut their_roots: BTreeMap<String, u64> = their_roots.collect();
         let mut shared = Vec::new();
         for (id, tree) in self.placement.my_trees() {
             if tree.replicas.contains(self.with) {
-                let root = told.remove(&tree.name);
+                let root = their_roots.remove(&tree.name);
                 shared.push((id, root.ok_or_else(|| Nonsense::Trees(tree.name.clone()))?));
             }
         }
-        match told.pop_first() {
+        match their_roots.pop_first() {
             Some((name, _)) => Err(Nonsense::Trees(name).into()),
             None => Ok(shared),
         }

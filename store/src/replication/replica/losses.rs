@@ -151,7 +151,7 @@ impl Replica {
         self.has_losses() && !self.losses.known().remaining.pending.is_empty()
     }
 
-    /// What was left of the lost ranges at the last [`Replica::record_repairs`].
+    /// Returns the ranges that were still lost after the last [`Replica::record_repairs`].
     pub(crate) fn remaining_losses(&self) -> Remaining {
         self.losses.known().remaining.clone()
     }
@@ -161,7 +161,7 @@ impl Replica {
         self.losses.known().repair.note_deadline(deadline);
     }
 
-    /// The longest request deadline of this node and all members that it has heard of.
+    /// The longest request deadline of this node, or that any member has reported.
     pub(crate) fn longest_deadline(&self) -> Duration {
         self.losses.known().repair.deadline()
     }

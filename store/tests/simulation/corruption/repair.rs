@@ -1,4 +1,4 @@
-//! What a simulated node does about corruption: the shell around the engine's rewrites and the store's rule.
+//! Repairs the corruption of a simulated node: the shell around the engine's rewrites and the store's rule.
 
 use std::time::Duration;
 
@@ -213,7 +213,7 @@ impl World {
         }
     }
 
-    /// What is left of the lost ranges of a node.
+    /// Returns the lost ranges of a node that are not repaired yet.
     fn remaining(&self, me: usize) -> Remaining {
         let (repair, node) = (&self.corruption.nodes[me].repair, &self.nodes[me]);
         if repair.lost().is_empty() {
