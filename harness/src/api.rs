@@ -12,6 +12,7 @@
 //!
 //! [The guide]: https://github.com/OWNER/schism/blob/main/docs/guides/library.md
 
+pub use async_trait::async_trait;
 #[doc(inline)]
 pub use checker::{
     Anomaly, AnomalyKind, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event,
@@ -35,11 +36,13 @@ pub use crate::{
     cli::main as run_cli,
     cluster::{Cluster, Disk, Links},
     faults::{CustomFault, Evidence, Injection, register as register_fault},
-    plan::{Plan, fault::Impaired, suite::Suite},
-    targets::{
-        Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer,
-        ReplicaState, RestartPolicy, StartCondition, Status, Target, ValidationError, membership,
-        register as register_target,
+    plan::suite::ValidationError,
+    plan::targets::{
+        Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
+        NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
+        StartCondition, Status, Target, TargetInfo, membership,
     },
+    plan::{Plan, fault::Impaired, suite::Suite},
+    registry::register_target,
     trials::runner::{RunResult, Runner},
 };

@@ -19,6 +19,7 @@ pub mod faults;
 mod migration;
 #[doc(hidden)]
 pub mod plan;
+mod registry;
 #[doc(hidden)]
 pub mod run;
 #[doc(hidden)]

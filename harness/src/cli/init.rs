@@ -10,8 +10,8 @@ use clap::{Args, ValueEnum};
 use results::shell_word;
 
 use super::{Failure, compose, print_error, say};
-use crate::targets::registry::built_in;
-use crate::targets::yaml::BuiltIn;
+use crate::plan::registry::built_in;
+
 
 macro_rules! template {
     ($name:literal) => {
@@ -254,7 +254,8 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
             it.service
         ),
         Subject::Database(it)
-            if let Some(package) = built_in(it.target).and_then(BuiltIn::missing_driver) =>
+            if let Some(package) =
+                built_in(it.target).and_then(crate::targets::yaml::clients::missing_driver) =>
         {
             format!("Its client needs python3 with {package}: pip install {package}")
         }

@@ -110,7 +110,7 @@ fn forward_until_exit(mut child: Child, messages: PipeReader) -> io::Result<Exit
 
 /// Checks that the client can start, and unpacks images while Docker is within reach.
 fn prepare_target(suite: &Suite) -> anyhow::Result<()> {
-    suite.cluster.database().check_prerequisites()?;
+    suite.cluster.target().check_prerequisites()?;
     for name in suite.all_groups().iter().filter_map(|it| it.image.as_ref()).unique() {
         print_error(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
     }

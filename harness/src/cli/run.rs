@@ -270,7 +270,7 @@ pub(super) fn check_run(
         repeat: repeat.to_owned(),
         nodes: plan.suite.node_names(),
         interrupted: ending.error.is_some(),
-        configuration: plan.suite.cluster.database().settings(plan),
+        configuration: plan.settings(),
     };
     let show_phase = move || match progress {
         Some(progress) => progress.phase("checking"),

@@ -5,10 +5,10 @@ use sandbox::clock::find_program;
 
 use super::{Failure, say};
 use crate::faults;
+use crate::plan::registry;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
+use crate::plan::targets::ResolvedTarget;
 use crate::plan::targets::TargetSpec;
-use crate::targets::Target;
-use crate::targets::registry::{self, BUILT_IN};
 use crate::targets::yaml::clients;
 
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
@@ -39,19 +39,21 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         say(SUPPORT_NOTE)?;
         return Ok(0);
     }
-    let mut files =
-        BUILT_IN.iter().map(|it| (it.name, it.text)).chain(clients::FILES.iter().copied());
+    let mut files = registry::ready_made()
+        .iter()
+        .map(|it| (it.name, it.text))
+        .chain(clients::FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
         say(text.trim_end())?;
         return Ok(0);
     }
-    let in_rust = registry::names()
+    let in_rust = registry::target_names()
         .into_iter()
-        .filter(|name| BUILT_IN.iter().all(|it| it.name != name))
+        .filter(|name| registry::ready_made().iter().all(|it| it.name != name))
         .collect_vec();
     if let Some(name) = &arguments.name {
         let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
-        let known = BUILT_IN.iter().map(|it| it.name).join(", ");
+        let known = registry::ready_made().iter().map(|it| it.name).join(", ");
         return Err(Failure::usage(anyhow::anyhow!(
             "`{name}` {why}; there are YAML definitions of {known}"
         )));
@@ -60,14 +62,14 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         say(&format!("{name:<14} defined in this program"))?;
     }
     let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
-    for target in BUILT_IN {
+    for target in registry::ready_made() {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
             None => format!("not installed; {}", target.install),
         };
         say(&format!("{:<14} {state}", target.name))?;
-        if let Some(package) = target.missing_driver() {
+        if let Some(package) = clients::missing_driver(target) {
             say(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
         for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name))
@@ -81,16 +83,22 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
 
 /// Returns the table of `--support`, from the three registries.
 fn support_table() -> String {
-    let mut names = registry::names();
+    let mut names = registry::target_names();
     let own = serde_yaml::from_str(
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );
     let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
-    let targets =
-        specs.map(|it| registry::resolve(Some(&it)).expect("a known target")).collect_vec();
+    let targets = specs
+        .map(|it| {
+            ResolvedTarget::new(
+                registry::resolve_target(Some(&it)).expect("a known target"),
+                &["n1".to_owned()],
+            )
+        })
+        .collect_vec();
     names.push("subprocess client".to_owned());
-    let row = |label: String, supports: &dyn Fn(&(dyn Target + 'static)) -> bool| {
-        let cells = targets.iter().map(|it| if supports(&**it) { "yes" } else { "no" }.to_owned());
+    let row = |label: String, supports: &dyn Fn(&ResolvedTarget) -> bool| {
+        let cells = targets.iter().map(|it| if supports(it) { "yes" } else { "no" }.to_owned());
         [label].into_iter().chain(cells).collect_vec()
     };
     let mut rows =
@@ -100,7 +108,7 @@ fn support_table() -> String {
     {
         let (workload, label) = (spec.build(), format!("workload `{}`", spec.build().name()));
         rows.push(row(label, &|target| {
-            workloads::connector(&*workload, &*target.driver(), &[]).is_ok()
+            workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));
     }
     for fault in faults::registry::all() {

@@ -13,7 +13,6 @@ use crate::cluster::node::{Excuse, Node};
 use crate::plan::Plan;
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
-use crate::plan::targets::interface::TargetLookup;
 use crate::plan::targets::keyspaces::StopLeftover;
 
 /// The data directory of one node.
@@ -38,7 +37,8 @@ impl Disk<'_> {
     /// Replaces the data of a killed node with that of another cluster, and returns how many of the node's
     /// keys are deleted in it. Until its disk is erased, the node may refuse to run without that being a crash.
     pub(crate) async fn replace_with_foreign(&mut self) -> Result<usize> {
-        let api = self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")?;
+        let target = self.plan.suite.cluster.target();
+        let api = target.require_keyspaces()?;
         let keys = api.sample_keys(&self.node.probe.node);
         self.erase()?;
         let created = api.create_foreign_directory(&self.node.probe.node, &keys).await;
@@ -50,7 +50,8 @@ impl Disk<'_> {
     /// Deletes all data of a killed node, and starts a member of an earlier cluster that dials it.
     pub(crate) async fn erase_beside_leftover(&mut self) -> Result<StopLeftover> {
         self.erase()?;
-        let api = self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")?;
+        let target = self.plan.suite.cluster.target();
+        let api = target.require_keyspaces()?;
         api.start_leftover(&self.node.probe.node).await.context("failed to start the leftover node")
     }
 

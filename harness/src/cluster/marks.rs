@@ -44,7 +44,7 @@ pub(crate) struct Scrapers {
 impl Scrapers {
     /// Starts a task for each node, if marks depend on metrics.
     pub(crate) fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
-        let signs = suite.cluster.database().marks();
+        let signs = suite.cluster.target().info.marks.clone();
         let names = signs.values().filter_map(|sign| match sign {
             MarkSource::Metric(name) => Some(name),
             MarkSource::Log(_) => None,
@@ -112,12 +112,12 @@ impl Counter {
 
 /// Returns all marks of the servers, reached or not. *Requires* that the nodes have stopped.
 pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
-    let target = suite.cluster.database();
+    let target = suite.cluster.target();
     let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();
     let mut names = Vec::new();
     let mut patterns = Vec::new();
-    for (name, sign) in target.marks() {
+    for (name, sign) in target.info.marks.clone() {
         let hits = match &sign {
             MarkSource::Log(pattern) => {
                 names.push(name.clone());
@@ -139,7 +139,7 @@ pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -
     }
     let recorded =
         homes.iter().filter_map(|it| std::fs::read_to_string(it.join(FILE)).ok()).join("\n");
-    marks.extend(target.recorded_marks(&recorded));
+    marks.extend(target.inspector().map_or_default(|it| it.recorded_marks(&recorded)));
     Ok(marks)
 }
 

@@ -65,12 +65,13 @@ impl Members<'_> {
     /// Returns the configuration that the members have now, or will have after their next start.
     pub(crate) fn configuration(&self) -> Result<Configuration> {
         let (_, member) = self.0.probes().pop_first().context("the cluster has no members")?;
-        self.0.keyspace_api()?.configuration(&member.node)
+        self.0.target.require_keyspaces()?.configuration(&member.node)
     }
 
     /// Changes the configuration file of a node, if its target has keyspaces.
     pub(crate) fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
-        let Ok(api) = self.0.keyspace_api() else { return Ok(()) };
+        let target = self.0.target.clone();
+        let Some(api) = target.keyspaces() else { return Ok(()) };
         let node = self.0.node(name)?;
         node.write(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
     }
@@ -81,7 +82,7 @@ impl Members<'_> {
         group: &NodeGroup,
         held: BTreeSet<String>,
     ) -> Result<Membership> {
-        let (sites, api) = (self.0.plan.suite.sites(), self.0.keyspace_api().ok());
+        let (sites, target) = (self.0.plan.suite.sites(), self.0.target.clone());
         let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
         let mut now = Membership {
             datacentres,
@@ -92,7 +93,7 @@ impl Members<'_> {
         for name in &group.nodes {
             let (node, mut weight) = (self.0.node(name)?, 1);
             node.update_state()?;
-            if let Some(api) = api {
+            if let Some(api) = target.keyspaces() {
                 let Configuration { keyspaces, weights, .. } =
                     api.configuration(&node.probe.node)?;
                 weight = weights.get(name).copied().unwrap_or(1);

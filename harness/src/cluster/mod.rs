@@ -53,8 +53,7 @@ use crate::cluster::tasks::join_all;
 use crate::plan::Plan;
 use crate::plan::suite::Timeouts;
 use crate::plan::targets::NodeGroup;
-use crate::plan::targets::interface::{Deployment, TargetLookup as _};
-use crate::plan::targets::keyspaces::KeyspaceApi;
+use crate::plan::targets::ResolvedTarget;
 pub use disks::Disk;
 pub(crate) use instance::DataLocation;
 pub(crate) use links::HeldPackets;
@@ -78,7 +77,7 @@ pub struct Cluster {
     /// The groups that get faults.
     pub(crate) groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
-    pub(crate) deployment: Deployment,
+    pub(crate) target: Arc<ResolvedTarget>,
     /// The addresses and names of all nodes, as lines of `/etc/hosts`.
     pub(crate) hosts_file: String,
     pub(crate) timeouts: Timeouts,
@@ -139,10 +138,6 @@ impl Cluster {
 
     pub(crate) fn members(&mut self) -> members::Members<'_> {
         members::Members(self)
-    }
-
-    pub(crate) fn keyspace_api(&self) -> Result<&'static dyn KeyspaceApi> {
-        self.plan.suite.cluster.keyspace_api().context("the target has no keyspaces")
     }
 
     /// Returns the nodes that get faults.

@@ -10,13 +10,13 @@ use workloads::{BoxFuture, Leadership};
 
 use crate::cluster::life_cycle::AfterStart;
 use crate::plan::targets::NodeContext;
-use crate::plan::targets::interface::{ReplicaState, Status, Target};
 use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use crate::plan::targets::{Leader, ReplicaState, ResolvedTarget, Status};
 
 /// A node and its target.
 #[derive(Clone)]
 pub(crate) struct Probe {
-    pub(crate) target: Arc<dyn Target>,
+    pub(crate) target: Arc<ResolvedTarget>,
     pub(crate) node: Arc<NodeContext>,
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
@@ -40,23 +40,33 @@ impl Probe {
     pub(crate) async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
-        self.bounded(timeout, self.target.status(&self.node, timeout)).await
+        let Some(replicas) = self.target.replicas() else {
+            return self.passes_ready_check(timeout).await.map(|()| Status::default());
+        };
+        self.bounded(timeout, replicas.status(&self.node, timeout)).await
     }
 
     pub(crate) async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
-        self.bounded(timeout, self.target.replica_state(&self.node, timeout)).await
+        let Some(replicas) = self.target.replicas() else {
+            return self.passes_ready_check(timeout).await.map(|()| ReplicaState::default());
+        };
+        self.bounded(timeout, replicas.state(&self.node, timeout)).await
+    }
+
+    fn leader(&self) -> Result<&dyn Leader> {
+        self.target.leader().with_context(|| format!("{} has no leader", self.target.info.name))
     }
 
     pub(crate) async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let asked = std::time::Instant::now();
-        let standing = self.bounded(timeout, self.target.role(&self.node, timeout)).await?;
+        let standing = self.bounded(timeout, self.leader()?.role(&self.node, timeout)).await?;
         self.journal.record_role(&self.node.name, asked, standing.leads);
         Ok(standing)
     }
 
     pub(crate) async fn promote(&self, timeout: Duration) -> Result<()> {
-        self.bounded(timeout, self.target.promote(&self.node, timeout)).await
+        self.bounded(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
 
     pub(crate) fn membership(&self) -> &dyn MembershipApi {
@@ -121,7 +131,11 @@ mod fakes {
 
     impl Probe {
         /// Returns the probe of a local node of which only the address is known.
-        pub(crate) fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
+        pub(crate) fn at(
+            target: Arc<dyn crate::plan::targets::Target>,
+            address: SocketAddr,
+        ) -> Probe {
+            let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
             let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
             let (name, nodes) = (address.to_string(), Vec::new());
             let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
@@ -133,6 +147,7 @@ mod fakes {
                 data,
                 nodes,
                 support_nodes: Vec::new(),
+                program: None,
                 local_home,
                 schism,
                 groups,

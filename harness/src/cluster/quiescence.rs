@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::probe::Probe;
-use crate::plan::targets::interface::ReplicaState;
+use crate::plan::targets::ReplicaState;
 
 /// The state of one node, or why it did not answer.
 pub(crate) type Answer = Result<ReplicaState, String>;

@@ -98,7 +98,8 @@ impl Cluster {
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
         let program = node.restart.take().and_then(|it| it.program);
-        node.set_program(program)?;
+        let plan = self.plan.clone();
+        self.node(name)?.set_program(&plan, program)?;
         self.restart(&[name.to_owned()]).await
     }
 }

@@ -11,7 +11,7 @@ use itertools::Itertools as _;
 use results::RunDirectory;
 use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
-use workloads::{Driver, Protocol};
+use workloads::Driver;
 
 use super::hosts::NodeCall;
 use super::instance::{Instance, Request, disk_of, own_program, write_file};
@@ -23,13 +23,12 @@ use super::node::{Node, Runner, instance_setup};
 use super::probe::Probe;
 use super::{Cluster, Links, catch_up};
 use crate::plan::Plan;
-use crate::plan::targets::{DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, fatal_patterns};
+use crate::plan::targets::{
+    DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, SetupScope, fatal_patterns,
+};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
-
-/// The client port of the bundled store under `schism up`, so that `redis-cli -h n1` finds it.
-const REDIS_PORT: u16 = 6379;
 
 impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
@@ -54,7 +53,7 @@ impl Cluster {
             links,
             nodes: BTreeMap::new(),
             all_groups: plan.suite.all_groups().into(),
-            deployment: plan.suite.cluster.database().deployment(),
+            target: plan.suite.cluster.target(),
             hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
             groups,
@@ -116,9 +115,10 @@ impl Cluster {
 
     /// Repeats the setup of a running cluster with one group.
     pub(crate) async fn set_up_again(&self) -> Result<()> {
-        let (suite, target) = (&self.plan.suite, self.plan.suite.cluster.database());
+        let (suite, target) = (&self.plan.suite, &self.target);
         let nodes = self.contexts(&suite.member_names());
-        target.setup_group(suite, &nodes).await.and(target.setup(suite, &nodes).await)
+        let group = target.setup(suite, SetupScope::Group, &nodes).await;
+        group.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
     }
 
     /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
@@ -137,7 +137,8 @@ impl Cluster {
     pub(crate) fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
-        target.driver_with(node)
+        let own = target.info.environment.as_ref().and_then(|it| it.driver(node));
+        own.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
     pub(crate) fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
@@ -244,15 +245,14 @@ impl Cluster {
         } else {
             (Machine::Local, local_home.clone(), own_program()?)
         };
-        let target = plan.suite.cluster.database();
+        let target = Arc::clone(&self.target);
         let group = |node: &str| self.all_groups.iter().find(|it| it.contains(node));
         let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
-        let serves_redis_cli = plan.live_scenario().is_some()
-            && !target.is_sandboxed()
-            && target.protocol() == Some(Protocol::Schism);
+        let interactive_port =
+            target.info.interactive_port.filter(|_| plan.live_scenario().is_some());
         let address = |node: &str| match self.links.network {
-            Network::Namespaces(_) if serves_redis_cli => {
-                (self.links.network.ip(node), REDIS_PORT).into()
+            Network::Namespaces(_) if let Some(port) = interactive_port => {
+                (self.links.network.ip(node), port).into()
             }
             Network::Relays(_) => self.links.network.client(node),
             _ => (self.links.network.ip(node), port(node)).into(),
@@ -276,6 +276,7 @@ impl Cluster {
             local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
             support_nodes: plan.suite.support_names().into_iter().map(peer).collect(),
+            program: None,
             schism,
             groups: Arc::clone(&self.all_groups),
             datacentres: plan.suite.cluster.datacentres.clone(),

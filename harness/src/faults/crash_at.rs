@@ -79,7 +79,7 @@ impl Fault for CrashAt {
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
     };
-    const REQUIRES: &[Capability] = &[Capability::CrashPoints];
+    const REQUIRES: &[Capability] = &[crate::targets::bundled::CRASH_POINTS];
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
     const OFFERS: &[Offer] = &[
         (

@@ -189,11 +189,12 @@ fn faults_and_steps<'s>(
 
 /// Returns the nodes of each role, or else all members, with the number of them that hold a key.
 fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
-    let (roles, target, members) = (suite.roles(), suite.cluster.database(), suite.member_names());
+    let (roles, target, members) = (suite.roles(), suite.cluster.target(), suite.member_names());
     if !roles.is_empty() {
         return roles.iter().map(|it| (it.nodes.clone(), it.nodes.len())).collect();
     }
-    let known = suite.workloads.iter().map(|it| target.replicas(suite, it.workload.keyspace()));
+    let known =
+        suite.workloads.iter().map(|it| target.replica_count(suite, it.workload.keyspace()));
     let replicas = known.filter(|it| *it > 0).fold(members.len(), usize::min);
     vec![(members, replicas)]
 }

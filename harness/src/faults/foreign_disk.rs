@@ -28,7 +28,8 @@ impl Fault for ForeignDisk {
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
     };
-    const REQUIRES: &[Capability] = &[Capability::DiskIdentity, Capability::Keyspaces];
+    const REQUIRES: &[Capability] =
+        &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement];
     const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] =
         &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];

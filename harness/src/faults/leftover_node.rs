@@ -26,7 +26,8 @@ impl Fault for LeftoverNode {
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
     };
-    const REQUIRES: &[Capability] = &[Capability::DiskIdentity, Capability::Keyspaces];
+    const REQUIRES: &[Capability] =
+        &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement];
     const SELECTS: Selects = Selects::ONE_DISK;
     const TAGS: &[Tag] = &[
         Tag::HoldsNodes,

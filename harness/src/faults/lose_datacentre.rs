@@ -33,8 +33,7 @@ use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::members::keeps_majority;
 use crate::plan::suite::{Load, known_datacentre};
-use crate::plan::targets::interface::TargetLookup as _;
-use crate::targets::membership::View;
+use crate::plan::targets::membership::View;
 
 fault_options! {
     /// Parameters of lost data centres.
@@ -85,7 +84,8 @@ fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
         let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
         suite
             .cluster
-            .keyspace_api()
+            .target()
+            .keyspaces()
             .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, nodes))
             && (!is_local || is_written_there)
     };
@@ -122,7 +122,7 @@ impl Fault for LoseDatacentre {
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Placement];
     const SELECTS: Selects = Selects::Nothing(
         "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
     );

@@ -19,7 +19,6 @@ use crate::plan::fault::direction::Direction;
 use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::known_keyspace;
-use crate::plan::targets::interface::TargetLookup as _;
 
 fault_options! {
     /// Parameters of partitions.
@@ -117,8 +116,8 @@ impl Fault for Partition {
                 ));
             }
             let at = below("primaries-of");
-            if !suite.cluster.supports(Capability::Keyspaces) {
-                return Err(ValidationError::at(&at, lacks(suite, Capability::Keyspaces)));
+            if !suite.cluster.supports(Capability::Placement) {
+                return Err(ValidationError::at(&at, lacks(suite, Capability::Placement)));
             }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
@@ -141,7 +140,8 @@ impl Fault for Partition {
             let alone = scene
                 .suite
                 .cluster
-                .keyspace_api()
+                .target()
+                .keyspaces()
                 .map_or_default(|it| it.primaries(&configuration, key));
             return vec![scene.whole(Act::Partition(spec.direction.between(&alone, &all)))];
         }
@@ -236,7 +236,7 @@ fn dropped_by(grudge: &Grudge, before: &Dropped, after: &Dropped) -> BTreeMap<St
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::targets::keyspaces::KeyspaceApi;
+    use crate::plan::targets::keyspaces::Keyspaces;
     use crate::targets::bundled::Bundled;
     use std::collections::BTreeSet;
 

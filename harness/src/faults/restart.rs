@@ -94,7 +94,7 @@ impl Fault for RollingRestart {
         }
         suite
             .cluster
-            .database()
+            .target()
             .validate_upgrade(&act.nodes)
             .map_err(|why| ValidationError::at(at, why))?;
         if suite.cluster.supports(Capability::Upgrade) {

@@ -51,7 +51,7 @@ impl Fault for Reweigh {
         evidence: CHANGED,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Keyspaces];
+    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Placement];
     const SELECTS: Selects = Selects::ONE_MEMBER;
     const NODES: &str = CANDIDATES;
     const TAGS: &[Tag] = &[Tag::ChangesMembers];

@@ -40,7 +40,7 @@ impl Fault for SwapDisks {
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
     };
-    const REQUIRES: &[Capability] = &[Capability::DiskIdentity];
+    const REQUIRES: &[Capability] = &[crate::targets::bundled::DISK_IDENTITY];
     const SELECTS: Selects =
         Selects::Together("has no effect, because exactly two nodes swap their disks");
     const NODES: &str = "Two of these, or a single one and any other; default: any two.";

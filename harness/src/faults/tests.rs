@@ -1,61 +1,77 @@
 //! Tries every fault with every selector, on a target that has every capability.
 
-use std::sync::{Arc, Once};
+use std::sync::Once;
+use std::time::Duration;
 
 use itertools::Itertools as _;
 use serde_json::{Value, json};
-use workloads::Driver;
+use workloads::Leadership;
 
 use super::prelude::*;
 use super::registry::BUILT_IN;
 use crate::plan::Plan;
+use crate::plan::targets::keyspaces::Keyspaces;
+use crate::plan::targets::membership::MembershipApi;
+use crate::plan::targets::{
+    Launch, Leader, NodeContext, NodeGroup, ReplicaState, Replicas, Target, TargetInfo,
+};
 use crate::targets::bundled::Bundled;
-use crate::targets::membership::MembershipApi;
-use crate::targets::{self, Launch, NodeContext, NodeGroup, Target};
 
 const SHARD: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 
 struct Universal;
 
 impl Target for Universal {
-    fn name(&self) -> &'static str {
-        "universal"
+    fn describe(&self, nodes: &[String]) -> TargetInfo {
+        let mut info = Bundled.describe(nodes);
+        info.name = "universal".to_owned();
+        info.needs_sandbox = true;
+        if nodes.len() >= SHARD.len() + 2 {
+            let (shard, rest) = nodes.split_at(SHARD.len());
+            info.groups = vec![NodeGroup::new("shard", shard), NodeGroup::new("rest", rest)];
+        }
+        info
     }
 
     fn launch(&self, _: &Plan, _: &NodeContext) -> Result<Launch> {
         unreachable!("these tests only plan")
     }
 
-    fn driver(&self) -> Arc<dyn Driver> {
-        Bundled.driver()
+    fn leader(&self) -> Option<&dyn Leader> {
+        Some(self)
     }
 
-    fn capabilities(&self) -> Vec<Capability> {
-        vec![
-            Capability::Leader,
-            Capability::Keyspaces,
-            Capability::CrashPoints,
-            Capability::DiskIdentity,
-        ]
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
         Some(&Bundled)
     }
+}
 
-    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
-        let (shard, rest) = nodes.split_at(SHARD.len());
-        if rest.len() < 2 {
-            return vec![NodeGroup::new("", nodes)];
-        }
-        vec![NodeGroup::new("shard", shard), NodeGroup::new("rest", rest)]
+#[async_trait]
+impl Leader for Universal {
+    async fn role(&self, _: &NodeContext, _: Duration) -> Result<Leadership> {
+        unreachable!("these tests only plan")
+    }
+}
+
+#[async_trait]
+impl Replicas for Universal {
+    async fn state(&self, _: &NodeContext, _: Duration) -> Result<ReplicaState> {
+        unreachable!("these tests only plan")
+    }
+
+    fn keyspaces(&self) -> Option<&dyn Keyspaces> {
+        Some(&Bundled)
     }
 }
 
 /// Returns a suite with `fault`. Eight nodes have roles, and six do not. The last node is a spare.
 fn suite(nodes: usize, fault: &Value) -> Result<Suite, String> {
     static REGISTER: Once = Once::new();
-    REGISTER.call_once(|| targets::register(Universal));
+    REGISTER.call_once(|| crate::api::register_target(Universal));
     let text = format!(
         "suite: all
 cluster: {{ nodes: {nodes}, spares: 1, target: universal, keyspaces: {{ register: {{ policy: register, n: 3, r: 2, w: 2 }} }} }}

@@ -10,6 +10,7 @@ pub mod configuration;
 pub mod fault;
 mod promises;
 pub(crate) mod references;
+pub mod registry;
 pub mod scale;
 pub(crate) mod scenario;
 pub mod schedule;

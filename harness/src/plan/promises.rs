@@ -17,7 +17,7 @@ pub(crate) fn checkable_promises(
     without_local_reads: &[String],
 ) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
-    let target = suite.cluster.database();
+    let target = suite.cluster.target();
     for load in &suite.workloads {
         let keyspace = load.workload.keyspace();
         if without_local_reads.iter().any(|it| it == keyspace) {
@@ -25,11 +25,11 @@ pub(crate) fn checkable_promises(
             checkers
                 .extend(all.into_iter().filter(|it| it.needs().replicas != ReplicaReads::AllLocal));
         } else {
-            checkers.extend(load.workload.checkers(target.replicas(suite, keyspace), budget));
+            checkers.extend(load.workload.checkers(target.replica_count(suite, keyspace), budget));
         }
     }
     checkers.push(Box::new(checker::Crashes));
-    if target.is_sandboxed() || !suite.cluster.own_target().fail_on_log.is_empty() {
+    if target.info.needs_sandbox || !suite.cluster.own_target().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }
     if suite.election_deadline().is_some() {

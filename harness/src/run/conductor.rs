@@ -53,7 +53,8 @@ impl<'r> Conductor<'r> {
         containers.not_checked.iter().try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
         supervisor
             .cluster
-            .deployment
+            .target
+            .info
             .not_checked
             .iter()
             .try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;

@@ -5,19 +5,20 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use async_trait::async_trait;
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use sandbox::image::{Content, HealthCheck};
 use sandbox::isolation::exec::is_listening;
-use workloads::{BoxFuture, Driver, Leadership, Protocol};
+use workloads::Driver;
 
 use super::yaml::Definition;
-use super::{Capability, Launch, MarkSource, NodeContext, NodeGroup, ReplicaState, Target};
 use crate::plan::Plan;
 use crate::plan::suite::{Suite, ValidationError, steps};
-use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{
-    ContainerOptions, Description, MayExit, NodeKind, NodeRole, RestartPolicy, StartCondition,
+    ClientEnvironment, ContainerOptions, Description, Launch, Leader, MayExit, NodeContext,
+    NodeGroup, NodeKind, NodeRole, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
+    StartCondition, Target, TargetInfo,
 };
 
 /// Many services exit until their peers are up, and count on their restart policy. Without a health check, they must
@@ -148,12 +149,35 @@ fn with_service(launch: Launch, service: Service) -> Launch {
     }
 }
 
+#[async_trait]
 impl Target for ComposeTarget {
-    fn name(&self) -> &str {
-        &self.project.name
+    fn describe(&self, nodes: &[String]) -> TargetInfo {
+        let mut info = self.definition.describe(nodes);
+        info.name.clone_from(&self.project.name);
+        info.environment =
+            Some(Arc::new(Images(Arc::clone(&self.project), self.definition.clone())));
+        info.groups.iter_mut().for_each(|it| it.uses_program = true);
+        for container in self.project.containers.iter().filter(|it| !it.kind.is_node()) {
+            let mut group = NodeGroup::new("", std::slice::from_ref(&container.name));
+            group.kind =
+                if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
+            group.image = Some(container.image.clone());
+            info.groups.push(group);
+        }
+        (info.uses_program, info.relaunches) = (false, false);
+        info.interfaces = Some(self.project.interfaces());
+        let describe = |key| format!("what depends on {key}, which schism does not apply");
+        info.not_checked = self.project.ignored.iter().map(describe).collect();
+        info.await_setup_hint = self.project.await_setup.then_some(
+            "set `await-setup: false` under `compose` in a suite (`schism init --compose`)",
+        );
+        info.job_hint = "If it is meant to exit, list it in `compose.jobs`; if it is a server, give it a `healthcheck` or `expose` its port";
+        info
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
+        // An earlier cluster of the same suite may have seen the node listen.
+        self.listeners.lock().unwrap_or_else(PoisonError::into_inner).retain(|it| *it != node.name);
         let (container, run) = (self.project.container(&node.name), node.run_directory());
         let mut service = self.project.service(&node.name, run, self.own.volume.as_deref())?;
         service.may_be_job &= !self.has_clients(node);
@@ -194,132 +218,78 @@ impl Target for ComposeTarget {
         self.definition.validate(suite)
     }
 
-    fn check_prerequisites(&self) -> Result<()> {
-        self.project.open_images()?;
-        self.definition.check_prerequisites()
+    async fn setup(&self, suite: &Suite, scope: SetupScope, nodes: &[NodeContext]) -> Result<()> {
+        if scope == SetupScope::Group {
+            return Ok(());
+        }
+        let servers: Vec<_> =
+            nodes.iter().filter(|it| it.group().serves_clients).cloned().collect();
+        self.definition.setup(suite, scope, &servers).await
     }
 
-    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
+    async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
         if self.own.ready.is_some() && node.group().serves_clients {
-            return self.definition.ready(node, timeout);
+            return self.definition.ready(node, timeout).await;
         }
-        Box::pin(async move {
-            let is_listening = is_listening(&node.home)?;
-            // A workload may share its image, and thus a health check that it never passes, with the servers.
-            if self.project.container(&node.name).kind == Kind::Workload {
-                return Ok(());
-            }
-            if self.has_clients(node) || self.own.port.is_some() && node.group().serves_clients {
-                self.definition.ready(node, timeout).await?;
-            }
-            let Some(check) = self.project.container(&node.name).health_check()? else {
-                return self.check_listening(&node.name, is_listening);
-            };
-            node.check_health(&check).await
-        })
-    }
-
-    fn replica_state<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<ReplicaState>> {
-        if self.has_clients(node) {
-            return self.definition.replica_state(node, timeout);
+        let is_listening = is_listening(&node.home)?;
+        // A workload may share its image, and thus a health check that it never passes, with the servers.
+        if self.project.container(&node.name).kind == Kind::Workload {
+            return Ok(());
         }
-        Box::pin(async move { self.ready(node, timeout).await.map(|()| ReplicaState::default()) })
-    }
-
-    fn uses_program(&self) -> bool {
-        false
-    }
-
-    fn driver(&self) -> Arc<dyn Driver> {
-        self.definition.driver()
-    }
-
-    fn driver_with(&self, node: &NodeContext) -> Arc<dyn Driver> {
-        self.definition.driver_with(node)
-    }
-
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        self.definition.connection(node)
-    }
-
-    fn protocol(&self) -> Option<Protocol> {
-        self.definition.protocol()
-    }
-
-    fn ports(&self) -> Vec<u16> {
-        self.definition.ports()
-    }
-
-    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
-        let others = self.project.containers.iter().filter(|it| !it.kind.is_node());
-        let others = others.map(|it| NodeGroup {
-            kind: if it.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support },
-            image: Some(it.image.clone()),
-            ..NodeGroup::new("", std::slice::from_ref(&it.name))
-        });
-        self.definition.groups(nodes).into_iter().chain(others).collect()
-    }
-
-    fn deployment(&self) -> Deployment {
-        let describe = |key| format!("what depends on {key}, which schism does not apply");
-        Deployment {
-            interfaces: Some(self.project.interfaces()),
-            not_checked: self.project.ignored.iter().map(describe).collect(),
-            await_setup_hint: self.project.await_setup.then_some(
-                "set `await-setup: false` under `compose` in a suite (`schism init --compose`)",
-            ),
-            job_hint: "If it is meant to exit, list it in `compose.jobs`; if it is a server, give it a `healthcheck` or `expose` its port",
-            ..self.definition.deployment()
+        if self.has_clients(node) || self.own.port.is_some() && node.group().serves_clients {
+            self.definition.ready(node, timeout).await?;
         }
+        let Some(check) = self.project.container(&node.name).health_check()? else {
+            return self.check_listening(&node.name, is_listening);
+        };
+        node.check_health(&check).await
+    }
+
+    fn leader(&self) -> Option<&dyn Leader> {
+        self.definition.leader()
+    }
+
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
         self.definition.membership()
     }
+}
 
-    fn promote<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<()>> {
-        self.definition.promote(node, timeout)
+#[async_trait]
+impl Replicas for ComposeTarget {
+    async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
+        if self.has_clients(node) {
+            return self.definition.state(node, timeout).await;
+        }
+        self.ready(node, timeout).await.map(|()| ReplicaState::default())
     }
 
-    fn repair<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
-        self.definition.repair(node, timeout)
+    fn count(&self, suite: &Suite, keyspace: &str) -> usize {
+        self.definition.count(suite, keyspace)
     }
 
-    fn capabilities(&self) -> Vec<Capability> {
-        self.definition.capabilities()
+    fn repairer(&self) -> Option<&dyn Repairer> {
+        self.definition.repairer()
+    }
+}
+
+/// Adds the images of a project to what its clients need.
+struct Images(Arc<Project>, Definition);
+
+impl ClientEnvironment for Images {
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        self.1.connection(node)
     }
 
-    fn replicas(&self, suite: &Suite, keyspace: &str) -> usize {
-        self.definition.replicas(suite, keyspace)
+    fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
+        self.1.driver(node)
     }
 
-    fn marks(&self) -> BTreeMap<String, MarkSource> {
-        self.definition.marks()
-    }
-
-    fn setup<'a>(
-        &'a self,
-        suite: &'a Suite,
-        nodes: &'a [NodeContext],
-    ) -> BoxFuture<'a, Result<()>> {
-        let servers: Vec<_> =
-            nodes.iter().filter(|it| it.group().serves_clients).cloned().collect();
-        Box::pin(async move { self.definition.setup(suite, &servers).await })
-    }
-
-    fn role<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<Leadership>> {
-        self.definition.role(node, timeout)
+    fn check_prerequisites(&self) -> Result<()> {
+        self.0.open_images()?;
+        self.1.check_prerequisites()
     }
 }

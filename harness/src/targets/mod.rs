@@ -1,17 +1,57 @@
-//! The databases under test. Each implements [`Target`]: the bundled store, a server that YAML
-//! describes, a Compose file, and whatever a program passes to [`register`].
+//! The targets that data describes: a server in YAML, and a Compose file.
+//!
+//! To add a ready-made target, write `yaml/built-in/NAME.yaml`, and list it in [`READY_MADE`].
 
 pub mod bundled;
 mod compose;
-pub(crate) mod registry;
 pub(crate) mod templates;
 pub(crate) mod yaml;
 
-pub use registry::register;
+use std::sync::Arc;
 
-pub use crate::plan::suite::ValidationError;
-pub use crate::plan::targets::interface::{ReplicaState, Status, Target};
-pub use crate::plan::targets::{
-    Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer, RestartPolicy,
-    StartCondition, membership,
-};
+use self::compose::ComposeTarget;
+use self::yaml::Definition;
+use crate::plan::suite::ValidationError;
+use crate::plan::targets::{BuiltIn, Description, Target};
+
+macro_rules! yaml {
+    ($name:literal, $install:literal) => {
+        BuiltIn::new($name, $install, include_str!(concat!("yaml/built-in/", $name, ".yaml")))
+    };
+}
+
+/// The targets that are written in YAML, each with the command that installs it.
+pub(crate) const READY_MADE: &[BuiltIn] = &[
+    yaml!("etcd", "Debian: apt-get install etcd-server"),
+    yaml!("redis", "Debian: apt-get install redis-server"),
+    yaml!("postgres", "Debian: apt-get install postgresql"),
+    yaml!("redis-cluster", "Debian: apt-get install redis-server"),
+    yaml!("nats", "Debian: apt-get install nats-server"),
+    yaml!("mysql", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("galera", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
+    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
+    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika"),
+    yaml!(
+        "zookeeper",
+        "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
+    )
+    .with_driver("kazoo"),
+    yaml!("consul", "Conda: conda install -c conda-forge consul"),
+    yaml!("garage", "Conda: conda install -c conda-forge garage"),
+    yaml!("minio", "Conda: conda install -c conda-forge minio-server"),
+    yaml!("cassandra", "unpack a release of Apache Cassandra, and add its bin to PATH")
+        .with_driver("cassandra-driver"),
+    yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
+];
+
+/// Returns the target that `own` describes. `base` is the ready-made target that it is `like`.
+pub(crate) fn build(
+    own: &Description,
+    base: Option<&BuiltIn>,
+) -> Result<Arc<dyn Target>, ValidationError> {
+    Ok(match &own.compose {
+        Some(compose) => Arc::new(ComposeTarget::new(compose, own)?),
+        None => Arc::new(Definition::new(own, base)?),
+    })
+}

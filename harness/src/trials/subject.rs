@@ -14,7 +14,7 @@ use super::{write_text, write_yaml};
 use crate::plan::Plan;
 use crate::plan::suite::store_options::to_yaml_without_ignored;
 use crate::plan::suite::{ClusterSpec, Suite};
-use crate::plan::targets::{Capability, Description, TargetSpec};
+use crate::plan::targets::{ Description, TargetSpec};
 
 #[derive(Clone)]
 pub(crate) struct Subject {
@@ -68,7 +68,7 @@ impl Subject {
         let (Document::Suite(suite)
         | Document::Plan(Plan { suite, .. })
         | Document::Benchmark(suite, _)) = &mut document;
-        if suite.cluster.supports(Capability::Instrumented) {
+        if !suite.cluster.target().info.needs_sandbox {
             return Ok(Subject { program: Some(build.to_owned()), ..self.clone() });
         }
         // A bare file name would be looked up in `PATH`, where another build may be.
@@ -79,7 +79,7 @@ impl Subject {
             build.to_str().context("the path of a build must be UTF-8")?,
         );
         ensure!(
-            changed.database().uses_program(),
+            changed.target().info.uses_program,
             "{} would start the same server for every build: use \"{{{{program}}}}\" in `cluster.target.start`",
             self.source.display()
         );

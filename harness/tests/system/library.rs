@@ -7,9 +7,9 @@ use anyhow::Result;
 use checker::{Budget, Verdict};
 use harness::api::Runner;
 use harness::plan::Plan;
-use harness::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use harness::targets::{Capability, Launch, NodeContext, ReplicaState, Target};
-use workloads::{BoxFuture, Driver, Protocol, RegisterOptions, Workload, WorkloadOptions};
+use harness::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
+use harness::api::{Replicas, TargetInfo, async_trait,Capability, Launch, NodeContext, ReplicaState, Target};
+use workloads::{BoxFuture, Protocol, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -26,8 +26,10 @@ impl Default for Standalone {
 }
 
 impl Target for Standalone {
-    fn name(&self) -> &'static str {
-        "standalone"
+    fn describe(&self, _: &[String]) -> TargetInfo {
+        let mut info = TargetInfo::new("standalone", Arc::new(Protocol::Schism));
+        info.capabilities = vec![Capability::Digests];
+        info
     }
 
     fn launch(&self, _: &Plan, node: &NodeContext) -> Result<Launch> {
@@ -43,22 +45,21 @@ impl Target for Standalone {
         Ok(launch)
     }
 
-    fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Protocol::Schism)
-    }
-
-    fn capabilities(&self) -> Vec<Capability> {
-        vec![Capability::Digests]
-    }
-
-    fn replica_state(&self, _: &NodeContext, _: Duration) -> BoxFuture<'_, Result<ReplicaState>> {
-        let mut state = ReplicaState::default();
-        state.digests.push(("shared keys".to_owned(), "none".to_owned()));
-        Box::pin(async { Ok(state) })
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
         Some(self)
+    }
+}
+
+#[async_trait]
+impl Replicas for Standalone {
+    async fn state(&self, _: &NodeContext, _: Duration) -> Result<ReplicaState> {
+        let mut state = ReplicaState::default();
+        state.digests.push(("shared keys".to_owned(), "none".to_owned()));
+        Ok(state)
     }
 }
 

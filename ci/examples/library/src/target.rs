@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use harness::api::{Driver, Launch, NodeContext, NodeGroup, Plan, Target};
+use harness::api::{Launch, NodeContext, NodeGroup, Plan, Target, TargetInfo};
 
 use crate::client::CounterDriver;
 
@@ -11,20 +11,16 @@ pub struct CounterServer {
 }
 
 impl Target for CounterServer {
-    fn name(&self) -> &str {
-        if self.is_fixed { "counter-fixed" } else { "counter" }
-    }
-
     /// The first node holds the counters. Any others are proxies, and clients then use only these.
-    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
+    fn describe(&self, nodes: &[String]) -> TargetInfo {
+        let name = if self.is_fixed { "counter-fixed" } else { "counter" };
+        let mut info = TargetInfo::new(name, Arc::new(CounterDriver));
         let (first, others) = nodes.split_at(1);
         let mut storage = NodeGroup::new("storage", first);
         storage.serves_clients = others.is_empty();
-        if others.is_empty() {
-            vec![storage]
-        } else {
-            vec![storage, NodeGroup::new("proxy", others)]
-        }
+        info.groups.push(storage);
+        info.groups.extend((!others.is_empty()).then(|| NodeGroup::new("proxy", others)));
+        info
     }
 
     fn launch(&self, _: &Plan, node: &NodeContext) -> anyhow::Result<Launch> {
@@ -40,9 +36,5 @@ impl Target for CounterServer {
         }
         launch.fail_on_log = vec!["^error: ".to_owned()];
         Ok(launch)
-    }
-
-    fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(CounterDriver)
     }
 }

@@ -229,7 +229,7 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
     if nodes.is_empty() {
         nodes = plan.suite.member_names();
         let cluster = &plan.suite.cluster;
-        let keyspace = cluster.database().settings(plan).remove(&benchmark.keyspace);
+        let keyspace = plan.settings().remove(&benchmark.keyspace);
         let target = keyspace
             .map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
         configuration.insert("target".to_owned(), target);

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use workloads::Protocol;
 
 use super::cluster_text;
-use crate::targets::registry::built_in;
+use crate::plan::registry::built_in;
 
 const TEMPLATE_LOAD: &str =
     "{ workload: { test-template: { seconds: 60 } }, clients: 3, rate: 5, arrivals: closed-loop }";

@@ -8,12 +8,13 @@ use workloads::{Protocol, WorkloadSpec};
 
 use crate::cli::compose;
 use crate::cli::input::suite_text;
+use crate::plan::registry;
 use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
 use crate::plan::suite::variables::Values;
 use crate::plan::suite::{NODES_MAX, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::plan::through_yaml::parse_entry;
-use crate::targets::{registry, yaml as yaml_target};
+use crate::targets::yaml as yaml_target;
 
 pub(super) const BUNDLED: &str = "schism";
 /// The keys that a suite for `schism up` may omit.
@@ -23,7 +24,7 @@ const DEFAULTS: [(&str, &str); 2] = [
 ];
 
 pub(super) fn is_target(source: &str) -> bool {
-    registry::names().iter().any(|it| it == source)
+    registry::target_names().iter().any(|it| it == source)
 }
 
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
@@ -136,7 +137,7 @@ pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
     use Protocol::{
         Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Schism,
     };
-    let protocol = suite.cluster.database().protocol();
+    let protocol = suite.cluster.target().info.protocol.clone();
     if !matches!(
         protocol,
         Some(
@@ -176,7 +177,8 @@ mod tests {
     #[test]
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
         let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
-        for source in suites.chain(registry::BUILT_IN.iter().map(|it| it.name)).chain([BUNDLED]) {
+        for source in suites.chain(registry::ready_made().iter().map(|it| it.name)).chain([BUNDLED])
+        {
             let mut suite = load(&[source.to_owned()], &Values::new()).unwrap();
             separate_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|mistake| panic!("{source}: {mistake}"));

@@ -17,9 +17,9 @@ use super::policy_file::PolicyFile;
 use super::starter::{self, Progress, Started};
 use crate::cli::Failure;
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
+use crate::plan::targets::membership::{Change, ChangeError};
 use crate::targets::bundled::membership;
 use crate::targets::bundled::survey;
-use crate::targets::membership::{Change, ChangeError};
 use crate::targets::yaml::Definition;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.

@@ -18,7 +18,7 @@ use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
 use crate::cli::access::PASSWORD_VARIABLE;
-use crate::targets::Launch;
+use crate::plan::targets::Launch;
 use crate::targets::yaml::{Addresses, Definition, Member};
 
 /// How long a connection may take that shows that an address is in use.

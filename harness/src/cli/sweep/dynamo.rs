@@ -15,8 +15,8 @@ use super::{RunnerOptions, add_cases, read_file};
 use crate::cli::execution::conclude;
 use crate::cli::result::{Reporter, ResultOptions};
 use crate::cli::{Failure, print_error, say, style};
+use crate::plan::registry;
 use crate::plan::suite::Embedded;
-use crate::targets::registry;
 use crate::trials::sweep::{DynamoTable, Measurements, Subject};
 
 /// The name under which the cases are reported.
@@ -99,7 +99,7 @@ fn subject(arguments: &DynamoArguments) -> Result<Subject> {
     let file = arguments.subject.as_deref();
     let name = file.map(|it| it.display().to_string()).or(arguments.target.clone());
     let name = name.unwrap_or_else(|| "schism".to_owned());
-    let targets = registry::names();
+    let targets = registry::target_names();
     let is_target = targets.contains(&name);
     let is_suite = |file: &&Path| {
         file.exists() && !(is_target && file.is_dir())

@@ -49,7 +49,7 @@ impl Hosts {
     /// far away, or that cannot be cut although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let build = Build::of_this_process()?;
-        let needs_sandbox = plan.suite.cluster.database().is_sandboxed();
+        let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
             let connection = Connection::open(node, host, &build, run.node(node)).await?;
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };

@@ -13,6 +13,7 @@ use crate::cluster::instance::LOG;
 use crate::cluster::machine::Machine;
 use crate::cluster::node::Node;
 use crate::cluster::{Cluster, GREETING_TIMEOUT};
+use crate::plan::targets::SetupScope;
 use crate::plan::targets::{
     ContainerOptions, Dependencies, NodeKind, StartCondition, resolve_dependencies,
 };
@@ -51,8 +52,11 @@ impl Cluster {
         let contexts = self.contexts(&members);
         let mut launcher = Launcher::new(self)?;
         launcher.await_nodes(false).await?;
-        let target = plan.suite.cluster.database();
-        let setup = launcher.cluster.supervising(target.setup(&plan.suite, &contexts)).await?;
+        let target = plan.suite.cluster.target();
+        let setup = launcher
+            .cluster
+            .supervising(target.setup(&plan.suite, SetupScope::Cluster, &contexts))
+            .await?;
         setup.context("`setup` failed to form a cluster")?;
         launcher.await_nodes(true).await?;
         for node in self.nodes.values_mut() {
@@ -210,9 +214,11 @@ impl<'c> Launcher<'c> {
                 continue;
             }
             let plan = Arc::clone(&self.cluster.plan);
-            let target = plan.suite.cluster.database();
+            let target = plan.suite.cluster.target();
             let contexts = self.cluster.contexts(&names);
-            self.cluster.supervising(target.setup_group(&plan.suite, &contexts)).await??;
+            self.cluster
+                .supervising(target.setup(&plan.suite, SetupScope::Group, &contexts))
+                .await??;
             self.set_up.extend(names);
             self.deadline = Instant::now() + self.timeout;
             return Ok(true);
@@ -222,7 +228,7 @@ impl<'c> Launcher<'c> {
 
     /// Whether a node has reported `setup_complete`, or none has to.
     fn has_reported_setup(&mut self) -> Result<bool> {
-        let Some(hint) = self.cluster.deployment.await_setup_hint else { return Ok(true) };
+        let Some(hint) = self.cluster.target.info.await_setup_hint else { return Ok(true) };
         let has_reported = self
             .stages
             .keys()
@@ -316,7 +322,7 @@ impl Node {
         self.handle_exit()?;
         let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };
         let mut why = format!("it {}; end of its log: {}", exit.status, exit.ending.excerpt);
-        let hint = self.probe.target.deployment().job_hint;
+        let hint = self.probe.target.info.job_hint;
         if exit.status.code == Some(0) && !exit.is_during_test && !hint.is_empty() {
             why.extend([". ", hint]);
         }

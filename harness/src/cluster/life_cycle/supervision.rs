@@ -199,7 +199,7 @@ impl Node {
                 || self.launch.restart == RestartPolicy::Always,
             "{} {status}. {}",
             self.probe.node.name,
-            self.probe.target.deployment().job_hint
+            self.probe.target.info.job_hint
         );
         let is_during_test = self.supervision.has_test_begun;
         let exit = Exit {

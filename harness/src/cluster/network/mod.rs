@@ -41,7 +41,7 @@ pub(crate) const PEER_PORT: u16 = 7001;
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
 pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
     let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
-    suite.cluster.database().ports().into_iter().chain(of_groups).unique().collect()
+    suite.cluster.target().info.ports.clone().into_iter().chain(of_groups).unique().collect()
 }
 
 /// Refuses a fault that relays cannot produce. The error calls it `name`.
@@ -57,7 +57,7 @@ pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
 }
 
 fn interfaces(suite: &Suite) -> Vec<Interface> {
-    if let Some(interfaces) = suite.cluster.database().deployment().interfaces {
+    if let Some(interfaces) = suite.cluster.target().info.interfaces.clone() {
         return interfaces;
     }
     let mut interfaces = Interface::numbered(&[suite.node_names(), suite.support_names()].concat());
@@ -108,7 +108,7 @@ impl Network {
                 Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?,
             ));
         }
-        if plan.suite.cluster.database().is_sandboxed() {
+        if plan.suite.cluster.target().info.needs_sandbox {
             bail!(
                 "external targets need network namespaces, because each has an address of \
                     its own; `schism doctor` says what is missing"

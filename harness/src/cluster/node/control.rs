@@ -8,6 +8,7 @@ use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 use super::{Excuse, Node};
 use crate::cluster::GREETING_TIMEOUT;
 use crate::cluster::instance::{ProcessOrder, Request};
+use crate::plan::Plan;
 use crate::plan::targets::{Capability, Launch};
 
 impl Node {
@@ -66,16 +67,23 @@ impl Node {
     }
 
     /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
-    pub(in crate::cluster) fn set_program(&mut self, program: Option<String>) -> Result<()> {
+    pub(in crate::cluster) fn set_program(
+        &mut self,
+        plan: &Plan,
+        program: Option<String>,
+    ) -> Result<()> {
         self.upgrade.clone_from(&program);
         let target = &self.probe.target;
-        if let Some(launch) = target.relaunch(&self.probe.node, program.as_deref())? {
+        if target.info.relaunches {
+            let mut node = (*self.probe.node).clone();
+            node.program = program;
+            let launch = target.launch(plan, &node)?;
             return self.relaunch(launch);
         }
         if !target.supports(Capability::Upgrade) {
             return Ok(());
         }
-        let first = self.launch.command.first().filter(|_| target.is_sandboxed());
+        let first = self.launch.command.first().filter(|_| target.info.needs_sandbox);
         self.runner.ask(Request::SetProgram(program.or(first.cloned())))
     }
 

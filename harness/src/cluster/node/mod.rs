@@ -25,7 +25,7 @@ use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
 use crate::cluster::tasks::JoinSet;
-use crate::plan::targets::{Capability, Launch};
+use crate::plan::targets::{ Launch};
 pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
 pub(crate) use shutdown::has_fatal_signal;
@@ -226,8 +226,8 @@ impl Node {
             return Ok(Some(Excuse::ReachedPoint));
         }
         // Some servers, such as etcd, refuse an old copy by a panic.
-        let is_refusal = !self.probe.target.supports(Capability::DiskIdentity)
-            || matches!(exit.code, Some(254 | 255));
+        let is_refusal =
+            !self.probe.target.info.refuses_foreign_data || matches!(exit.code, Some(254 | 255));
         if (self.is_rolled_back || self.keeps_corruption) && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(Excuse::BadDisk));

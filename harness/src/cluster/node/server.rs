@@ -22,7 +22,7 @@ pub(in crate::cluster) fn instance_setup(
 ) -> Result<Setup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
-    let (controls, container) = if probe.target.is_sandboxed() {
+    let (controls, container) = if probe.target.info.needs_sandbox {
         launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
         if launch.private_tmp {
             launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());

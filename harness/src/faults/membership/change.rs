@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use crate::cluster::members;
 use crate::cluster::members::{Nodes, Survey};
-use crate::targets::membership::{Change, ChangeError};
+use crate::plan::targets::membership::{Change, ChangeError};
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
 pub(crate) const DECISION: Duration = Duration::from_secs(6);

@@ -46,7 +46,7 @@ use crate::cluster::members;
 use crate::cluster::members::{MemberState, Nodes, Survey};
 use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::grudge::Grudge;
-pub(super) use crate::targets::membership::Change;
+pub(super) use crate::plan::targets::membership::Change;
 
 /// What a change waits for at first.
 pub(super) const UNANSWERED: &str = "the members have yet to answer";

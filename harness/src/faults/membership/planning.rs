@@ -9,7 +9,6 @@
 use crate::faults::prelude::*;
 use crate::plan::configuration::Configuration;
 use crate::plan::suite::steps;
-use crate::plan::targets::interface::TargetLookup as _;
 
 pub(crate) const CANDIDATES: &str =
     "One of these that is eligible when the fault begins; default: any.";
@@ -55,7 +54,8 @@ pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
         members.chunks(1).any(|node| {
             suite
                 .cluster
-                .keyspace_api()
+                .target()
+                .keyspaces()
                 .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, node))
         })
     };

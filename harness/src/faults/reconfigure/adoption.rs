@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
 
 use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::configuration::Configuration;
-use crate::plan::targets::keyspaces::KeyspaceApi;
+use crate::plan::targets::ResolvedTarget;
 
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
@@ -22,7 +23,7 @@ const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
 pub(super) struct Adoption {
-    api: &'static dyn KeyspaceApi,
+    target: Arc<ResolvedTarget>,
     next: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
     /// Each task returns the name of its node.
@@ -33,33 +34,33 @@ pub(super) struct Adoption {
 impl Adoption {
     /// Begins to ask `nodes` whether they have the configuration `next`.
     pub(super) fn watch(
-        api: &'static dyn KeyspaceApi,
+        target: Arc<ResolvedTarget>,
         next: Configuration,
         nodes: BTreeMap<String, SocketAddr>,
     ) -> Adoption {
         let mut tasks = JoinSet::default();
         for (node, address) in nodes.clone() {
-            let next = next.clone();
+            let (target, next) = (Arc::clone(&target), next.clone());
             tasks.spawn(async move {
-                while ask(api, &next, &node, address).await != THE_NEW_ONE {
+                while ask(&target, &next, &node, address).await != THE_NEW_ONE {
                     sleep(ASK_AGAIN).await;
                 }
                 node
             });
         }
-        Adoption { api, next, nodes, tasks, adopted: BTreeSet::new() }
+        Adoption { target, next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
     /// Returns which configuration each node has. Those that have not shown the new one yet are asked
     /// once more.
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
-        let Adoption { api, next, nodes, tasks, adopted } = self;
+        let Adoption { target, next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let asked = nodes.iter().map(|(node, address)| async {
             let is_known = adopted.contains(node);
             (
                 node.clone(),
-                if is_known { THE_NEW_ONE } else { ask(*api, next, node, *address).await },
+                if is_known { THE_NEW_ONE } else { ask(target, next, node, *address).await },
             )
         });
         join_all(asked).await.into_iter().collect()
@@ -68,12 +69,13 @@ impl Adoption {
 
 /// Asks `node` whether it has the configuration `next`.
 async fn ask(
-    api: &dyn KeyspaceApi,
+    target: &ResolvedTarget,
     next: &Configuration,
     node: &str,
     address: SocketAddr,
 ) -> &'static str {
-    match api.has_adopted(next, node, address).await {
+    let keyspaces = target.keyspaces().expect("`reconfigure` requires keyspaces");
+    match keyspaces.has_adopted(next, node, address).await {
         Ok(true) => THE_NEW_ONE,
         Ok(false) => ANOTHER_ONE,
         Err(_) => UNKNOWN,
@@ -135,7 +137,10 @@ mod tests {
         for (has, reported) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
             let (address, _node) = n1_with(has).await;
             let mut adoption = Adoption::watch(
-                &crate::targets::bundled::Bundled,
+                Arc::new(ResolvedTarget::new(
+                    Arc::new(crate::targets::bundled::Bundled),
+                    &["n1".to_owned()],
+                )),
                 after.clone(),
                 [("n1".to_owned(), address)].into(),
             );
@@ -148,7 +153,10 @@ mod tests {
         let (_, after) = before_and_after();
         let (address, node) = n1_with(&after).await;
         let mut adoption = Adoption::watch(
-            &crate::targets::bundled::Bundled,
+            Arc::new(ResolvedTarget::new(
+                Arc::new(crate::targets::bundled::Bundled),
+                &["n1".to_owned()],
+            )),
             after,
             [("n1".to_owned(), address)].into(),
         );

@@ -87,7 +87,7 @@ impl Fault for Reconfigure {
             and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
     };
-    const REQUIRES: &[Capability] = &[Capability::Keyspaces];
+    const REQUIRES: &[Capability] = &[Capability::Placement];
     const SELECTS: Selects =
         Selects::Nothing("has no effect, because all nodes must get the same configuration");
     const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers];
@@ -214,8 +214,8 @@ impl FaultAction for Reconfigure {
         let healed = Healed::restart(&self.stopped, cx.cluster).await?;
         let mut members = cx.cluster.addresses();
         members.retain(|node, _| self.members.contains(node));
-        let api = cx.cluster.keyspace_api()?;
-        self.adoption = self.next.take().map(|next| Adoption::watch(api, next, members));
+        let target = cx.cluster.target.clone();
+        self.adoption = self.next.take().map(|next| Adoption::watch(target, next, members));
         Ok(healed)
     }
 

@@ -90,7 +90,7 @@ impl Document {
                 "is not supported in a benchmark",
             ));
         }
-        let speaks = suite.cluster.database().protocol().ok_or_else(|| {
+        let speaks = suite.cluster.target().info.protocol.clone().ok_or_else(|| {
             ValidationError::at(
                 steps!["cluster", "target"],
                 "a benchmark needs a built-in or subprocess client",

@@ -173,7 +173,7 @@ impl Benchmark {
         within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
         within("duration", self.duration, SHORTEST, DURATION_MAX)?;
         within("timeout", self.timeout, SHORTEST, DURATION_MAX)?;
-        if !is_external && self.suite.cluster.supports(Capability::Keyspaces) {
+        if !is_external && self.suite.cluster.supports(Capability::Placement) {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let is_simple = matches!(self.protocol, BenchProtocol::Registers(_));

@@ -34,7 +34,7 @@ impl Replication {
         }
         let cluster = &mut suite.cluster;
         ensure!(
-            cluster.supports(Capability::Keyspaces),
+            cluster.supports(Capability::Placement),
             "-n, -r, -w and --policy need the bundled store, not {}",
             cluster.target_name()
         );

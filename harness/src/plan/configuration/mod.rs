@@ -212,7 +212,7 @@ pub(crate) fn validate_weights(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::targets::keyspaces::KeyspaceApi;
+    use crate::plan::targets::keyspaces::Keyspaces;
     use crate::targets::bundled::Bundled;
 
     /// Returns a configuration of five nodes, of which n5 has weight 0 and holds no keys.

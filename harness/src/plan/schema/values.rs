@@ -7,8 +7,7 @@ pub(crate) use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::plan::configuration::WEIGHT_MAX;
-use crate::plan::suite::ClusterSpec;
-use crate::plan::targets::interface::TargetLookup as _;
+
 
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
@@ -77,5 +76,5 @@ schemas! { |generator|
             "reason": { "description": "Why the gap is acceptable.", "type": "string" },
         },
     }
-    TargetName = { "enum": ClusterSpec::target_names() }
+    TargetName = { "enum": crate::plan::registry::target_names() }
 }

@@ -7,9 +7,9 @@ use super::{Suite, ValidationError, steps};
 
 /// Whether a subprocess client has local reads shows only in the run.
 pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
-    let target = suite.cluster.database();
-    let can_compare = !matches!(target.protocol(), Some(Protocol::S3))
-        || target.deployment().isolated_reads.is_some() && suite.member_names().len() > 1;
+    let target = suite.cluster.target();
+    let can_compare = !matches!(target.info.protocol, Some(Protocol::S3))
+        || target.info.isolated_reads.is_some() && suite.member_names().len() > 1;
     if can_compare || suite.waive.iter().any(|it| it.gap == Reason::NoLocalReads) {
         return Ok(());
     }

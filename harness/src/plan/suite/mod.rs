@@ -57,7 +57,7 @@ use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;
 use crate::plan::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
-use crate::plan::targets::TargetSpec;
+use crate::plan::targets::{TargetCache, TargetSpec};
 
 pub use datacentres::Places;
 pub(crate) use datacentres::{known_datacentre, spread_replicas};
@@ -258,6 +258,9 @@ pub struct ClusterSpec {
     /// has them.
     #[serde(default)]
     pub keyspaces: BTreeMap<String, Keyspace>,
+    /// The result of [`ClusterSpec::target`].
+    #[serde(skip)]
+    pub resolved: TargetCache,
 }
 
 impl Serialize for ClusterSpec {
@@ -393,14 +396,7 @@ impl Suite {
 
     /// Returns the names of the nodes, in order.
     pub fn node_names(&self) -> Vec<String> {
-        let numbered = || (1..=self.cluster.nodes).map(|number| format!("n{number}")).collect();
-        let Some(project) = self.cluster.project() else { return numbered() };
-        let mut names = project.nodes();
-        if self.cluster.spares > 0 {
-            // The last nodes are the spares, and only servers can join.
-            names.sort_by_key(|it| project.container(it).kind == compose::Kind::Server);
-        }
-        names
+        self.cluster.node_names(self.cluster.nodes)
     }
 
     /// Returns the names of the nodes that are members at first, in order.

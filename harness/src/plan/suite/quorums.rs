@@ -10,14 +10,14 @@ pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
         for (key, level) in [("r", options.r), ("w", options.w)] {
             let Some(level) = level else { continue };
             let at = steps!["workloads", index, "workload", workload.name(), key];
-            let target = suite.cluster.database();
-            let quorums = target.deployment().quorums;
+            let target = suite.cluster.target();
+            let quorums = &target.info.quorums;
             if !quorums.per_request {
                 let message = "needs a target with `quorums.per-request`";
                 return Err(ValidationError::at(at, message)
                     .help("the bundled store has its quorums in `keyspaces`"));
             }
-            let replicas = target.replicas(suite, workload.keyspace());
+            let replicas = target.replica_count(suite, workload.keyspace());
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
             quorums
                 .refuse(level, replicas)

@@ -19,13 +19,7 @@ impl Suite {
 
     /// Returns the target's groups of nodes, each with its port.
     pub(crate) fn all_groups(&self) -> Vec<NodeGroup> {
-        let target = self.cluster.database();
-        let mut groups = target.groups(&self.node_names());
-        for group in &mut groups {
-            group.port.get_or_insert_with(|| target.ports()[0]);
-            group.serves_clients &= group.receives_faults();
-        }
-        groups
+        self.cluster.target().info.groups.clone()
     }
 
     /// Returns the named groups. Most targets have none.
@@ -111,7 +105,7 @@ fn validate_support_nodes(
     nodes: &[String],
     at: &[Step],
 ) -> Result<(), ValidationError> {
-    if !suite.cluster.hosts.is_empty() || !suite.cluster.database().is_sandboxed() {
+    if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
         return Err(ValidationError::at(
             at,
             "a role without faults needs network namespaces on this machine",

@@ -118,16 +118,16 @@ pub(crate) fn refuse_ignored(
     text: &str,
     cluster: &ClusterSpec,
 ) -> Result<(), super::ValidationError> {
-    let target = cluster.database();
+    let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let mistake = keys.find_map(|key| {
         let path = steps!["cluster", key.as_str()];
         locate(text, path)?;
-        let needed = if key == "spares" { Capability::Membership } else { Capability::Keyspaces };
+        let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
         let reason = if target.supports(needed) {
             as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
         } else {
-            format!("it is an option of the bundled store, not of {}", target.name())
+            format!("it is an option of the bundled store, not of {}", target.info.name)
         };
         Some(
             super::ValidationError::at(path, format!("would have no effect, because {reason}"))
@@ -140,7 +140,7 @@ pub(crate) fn refuse_ignored(
 /// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.
 pub(crate) fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
     let text = crate::plan::references::to_yaml(suite)?;
-    if suite.cluster.supports(Capability::Keyspaces) {
+    if suite.cluster.supports(Capability::Placement) {
         return Ok(text);
     }
     let mut document: serde_yaml::Value = serde_yaml::from_str(&text)?;

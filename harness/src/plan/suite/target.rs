@@ -3,14 +3,31 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{ClusterSpec, Suite};
-use crate::plan::targets::interface::{Target, TargetLookup as _};
-use crate::plan::targets::{Capability, Description, TargetSpec};
+use super::{ClusterSpec, NODES_MAX, Suite, ValidationError};
+use crate::plan::Plan;
+use crate::plan::targets::{Capability, Description, ResolvedTarget, TargetSpec};
 
 impl ClusterSpec {
-    /// Returns the target that `target` selects. *Requires* a valid suite.
-    pub(crate) fn database(&self) -> Arc<dyn Target> {
-        self.resolve_target().expect("a valid suite has a valid target")
+    /// Returns the target that the key `target` selects. *Requires* a valid suite.
+    pub fn target(&self) -> Arc<ResolvedTarget> {
+        self.try_target().expect("a valid suite has a valid target")
+    }
+
+    /// Returns the target of a suite that may be invalid, also in its number of nodes.
+    pub(crate) fn try_target(&self) -> Result<Arc<ResolvedTarget>, ValidationError> {
+        self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
+    }
+
+    /// Returns the names of `count` nodes in order, unless the target names its nodes itself.
+    pub(super) fn node_names(&self, count: usize) -> Vec<String> {
+        let numbered = || (1..=count).map(|number| format!("n{number}")).collect();
+        let Some(project) = self.project() else { return numbered() };
+        let mut names = project.nodes();
+        if self.spares > 0 {
+            // The last nodes are the spares, and only servers can join.
+            names.sort_by_key(|it| project.container(it).kind == compose::Kind::Server);
+        }
+        names
     }
 
     /// Returns the keys under `target` in the suite itself, without inherited ones.
@@ -26,17 +43,17 @@ impl ClusterSpec {
 
     /// Returns the admin commands of the target and of the suite.
     pub(crate) fn actions(&self) -> BTreeMap<String, Vec<String>> {
-        self.database().actions().into_iter().chain(self.own_target().actions).collect()
+        self.target().info.actions.clone().into_iter().chain(self.own_target().actions).collect()
     }
 
     /// Whether the target has `capability`.
     pub(crate) fn supports(&self, capability: Capability) -> bool {
-        self.database().supports(capability)
+        self.target().supports(capability)
     }
 
     /// Returns the target's name in messages.
     pub(crate) fn target_name(&self) -> String {
-        self.database().name().to_owned()
+        self.target().info.name.clone()
     }
 
     /// Returns the build of the server that the suite selects with `program`, if any.
@@ -47,11 +64,11 @@ impl ClusterSpec {
 
     /// Whether the harness partitions nodes for its own purposes.
     pub(crate) fn needs_partitions(&self) -> bool {
-        let target = self.database();
-        let deployment = target.deployment();
+        let target = self.target();
+        let mut roles = target.info.groups.iter().filter_map(|it| it.ready_made);
         target.supports(Capability::Failover)
-            || deployment.has_role_with_failover
-            || deployment.isolated_reads.is_some()
+            || roles.any(|it| it.has_promote)
+            || target.info.isolated_reads.is_some()
     }
 
     /// Whether the files of the first start become durable when the cluster is ready.
@@ -61,7 +78,7 @@ impl ClusterSpec {
 
     /// Whether a run must show that tombstones were removed.
     pub(crate) fn must_reap(&self) -> bool {
-        self.reap_every.is_some() && self.supports(Capability::Keyspaces)
+        self.reap_every.is_some() && self.supports(Capability::Placement)
     }
 }
 
@@ -72,6 +89,28 @@ impl Suite {
         let mut roles = self.groups();
         roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote));
         own.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
+    }
+}
+
+impl Plan {
+    /// Returns the settings that the head of a report shows.
+    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
+        /// A target may be named after the first word of its command, and these say nothing about it.
+        const LAUNCHERS: [&str; 9] =
+            ["sh", "bash", "env", "python", "python3", "perl", "ruby", "node", "java"];
+        let target = self.suite.cluster.target();
+        if let Some(keyspaces) = target.keyspaces() {
+            return keyspaces.describe_settings(self);
+        }
+        let mut settings = BTreeMap::new();
+        if !LAUNCHERS.contains(&target.info.name.rsplit('/').next().unwrap_or_default()) {
+            settings.insert("target".to_owned(), target.info.name.clone());
+        }
+        let roles: Vec<_> = self.suite.roles().into_iter().map(|it| it.name).collect();
+        if !roles.is_empty() && self.suite.cluster.project().is_none() {
+            settings.insert("roles".to_owned(), roles.join(", "));
+        }
+        settings
     }
 }
 

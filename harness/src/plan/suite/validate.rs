@@ -14,12 +14,13 @@ use super::{
 };
 use crate::plan::fault::AnyFault;
 use crate::plan::suite::{NODES_MAX, known_datacentre};
-use crate::plan::targets::interface::TargetLookup as _;
 use crate::plan::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
 pub(super) const CLIENTS_MAX: u32 = 10_000;
+/// The capability of a target that accepts the key `bug`.
+pub(crate) const PLANTED_BUGS: Capability = Capability::Custom("planted bugs");
 const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
@@ -71,7 +72,7 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Vali
 /// Checks a valid suite whose faults or phases have changed.
 pub(crate) fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     // Only a target of another crate may refuse faults here. The templates of the others take long to check.
-    if suite.cluster.database().protocol().is_none() {
+    if suite.cluster.target().info.protocol.is_none() {
         cluster(suite)?;
     }
     phases(suite)?;
@@ -112,13 +113,13 @@ fn name(name: &str) -> Result<(), ValidationError> {
 
 /// Checks the target, and that everything else in the suite can be had with it.
 fn target(suite: &Suite) -> Result<(), ValidationError> {
-    let target = suite.cluster.resolve_target()?;
+    let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
-    let name = target.name();
+    let name = &target.info.name;
     let keys: [(&[Step], _, _); 3] = [
         (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
-        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Keyspaces),
-        (steps!["bug"], suite.bug.is_some(), Capability::PlantedBugs),
+        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
+        (steps!["bug"], suite.bug.is_some(), PLANTED_BUGS),
     ];
     if let Some((path, _, needed)) =
         keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
@@ -129,7 +130,8 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
         ));
     }
     for (index, load) in suite.workloads.iter().enumerate() {
-        if let Err(error) = workloads::connector(&*load.workload.build(), &*target.driver(), &[]) {
+        if let Err(error) = workloads::connector(&*load.workload.build(), &*target.info.driver, &[])
+        {
             let mistake = ValidationError::at(
                 steps!["workloads", index, "workload"],
                 format!("{name}: {error}"),
@@ -163,7 +165,7 @@ fn cluster(suite: &Suite) -> Result<(), ValidationError> {
     roles::validate(suite)?;
     datacentres::validate(suite)?;
     hosts::validate(suite)?;
-    cluster.database().validate(suite)
+    cluster.target().validate(suite)
 }
 
 fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
@@ -185,7 +187,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
         let name = spec.build().name();
         let at = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
-        if has_keyspace && suite.cluster.supports(Capability::Keyspaces) {
+        if has_keyspace && suite.cluster.supports(Capability::Placement) {
             known_keyspace(suite, keyspace, at)?;
         }
         if !taken.insert(keyspace) {

@@ -24,6 +24,8 @@ pub struct NodeGroup {
     pub image: Option<String>,
     /// The path in the image at which the data directory also appears. `None`: it holds the image's volumes.
     pub volume: Option<String>,
+    /// Whether another `program` changes what they run.
+    pub(crate) uses_program: bool,
     /// The value of `{{program}}` in templates.
     pub(crate) program: Option<String>,
     /// Set if the group is a target of its own, which shares no data with the other groups.
@@ -66,6 +68,7 @@ impl NodeGroup {
             min_members: 1,
             image: None,
             volume: None,
+            uses_program: true,
             program: None,
             ready_made: None,
         }

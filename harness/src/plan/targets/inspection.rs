@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
+use results::marks::Marks;
 use serde::Serialize;
 use workloads::BoxFuture;
 
@@ -30,6 +31,9 @@ pub trait Inspector: Send + Sync {
     /// Returns the variables that make `node` record events, and request traces if it runs on this machine.
     fn recording_environment(&self, node: &NodeContext, is_local: bool)
     -> BTreeMap<String, String>;
+
+    /// Parses the coverage marks that the nodes have recorded in their files `marks`.
+    fn recorded_marks(&self, text: &str) -> Marks;
 }
 
 /// What the nodes hold of one key. It prints as escaped text, and serializes as the target's own JSON.

@@ -1,5 +1,6 @@
 //! The interface of a target whose keys are placed by the suite's `keyspaces` and `weights`.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use anyhow::Result;
@@ -7,6 +8,7 @@ use workloads::BoxFuture;
 
 use super::NodeContext;
 use super::membership::View;
+use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
 use crate::plan::scale::Survey;
 use crate::plan::suite::Suite;
@@ -14,8 +16,11 @@ use crate::plan::suite::Suite;
 /// The configuration file of such a node, in its directory.
 pub(crate) const CONFIG_FILE: &str = "node.yaml";
 
-/// What faults need to know of a target with [`Capability::Keyspaces`](super::Capability::Keyspaces).
-pub(crate) trait KeyspaceApi: Sync {
+/// The ability of a target whose keys are placed by the suite's `keyspaces` and `weights`.
+pub trait Keyspaces: Sync {
+    /// Returns the settings of each keyspace for the head of a report.
+    fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String>;
+
     /// Whether all copies of an acknowledged write to `keyspace` may be on these `nodes`.
     fn may_hold_all_copies(
         &self,

@@ -10,17 +10,21 @@
 //! Texts are templates of `minijinja`: `{{ip}}` stands for the address of the node, and a loop over
 //! `members` lists all nodes.
 
+mod built_in;
 mod capability;
 mod group;
-pub(crate) mod inspection;
-pub(crate) mod interface;
-pub(crate) mod keyspaces;
+mod info;
+pub mod inspection;
+mod interface;
+pub mod keyspaces;
 mod life_cycle;
 mod login;
 mod marks;
 pub mod membership;
 mod node;
 mod quorums;
+mod replicas;
+mod resolved;
 mod role;
 
 use std::collections::BTreeMap;
@@ -35,9 +39,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Protocol;
 
+pub(crate) use built_in::BuiltIn;
 pub use capability::Capability;
 pub(crate) use group::ReadyMade;
 pub use group::{NodeGroup, NodeKind};
+pub use info::{ClientEnvironment, TargetInfo};
+pub use interface::{Leader, SetupScope, Target};
 pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
 pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
 pub use login::LoginSpec;
@@ -46,6 +53,8 @@ pub(crate) use marks::fatal_patterns;
 pub(crate) use node::{ContainerOptions, Shell};
 pub use node::{Launch, NodeContext, Peer};
 pub use quorums::Quorums;
+pub use replicas::{Repairer, ReplicaState, Replicas, Status};
+pub use resolved::{ResolvedTarget, TargetCache};
 pub use role::NodeRole;
 pub use sandbox::process::StopSignal;
 

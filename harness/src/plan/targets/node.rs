@@ -29,6 +29,8 @@ pub struct NodeContext {
     pub nodes: Vec<Peer>,
     /// The jobs, and the other nodes that get no faults.
     pub support_nodes: Vec<Peer>,
+    /// The build of the server that an upgrade starts in place of the usual one.
+    pub program: Option<String>,
     /// The counterpart of `home` in the run directory, on this machine.
     pub(crate) local_home: PathBuf,
     /// The `schism` program of this run.

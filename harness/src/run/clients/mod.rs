@@ -51,7 +51,7 @@ impl Clients {
     ) -> Clients {
         let serving = plan.suite.client_nodes();
         nodes.retain(|name, _| serving.contains(name));
-        let are_built_in = plan.suite.cluster.database().protocol().is_some();
+        let are_built_in = plan.suite.cluster.target().info.protocol.is_some();
         let workloads: Vec<_> =
             plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
         let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());

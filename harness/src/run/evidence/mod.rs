@@ -192,7 +192,7 @@ fn stray_key(plan: &Plan, history: &History) -> Option<String> {
 /// Reports a member that has clients of its own, and to which the user's client program never connected.
 fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
     let is_subprocess =
-        matches!(plan.suite.cluster.database().protocol(), Some(Protocol::Command(_)));
+        matches!(plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
     // In a short run, a client may have had no turn.
     if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
         return None;
@@ -212,7 +212,7 @@ fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
 fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
     // Such clients may send to other nodes than the history names.
     let may_route = matches!(
-        plan.suite.cluster.database().protocol(),
+        plan.suite.cluster.target().info.protocol,
         None | Some(Protocol::Command(_) | Protocol::RedisCluster)
     );
     let used: BTreeSet<_> = history

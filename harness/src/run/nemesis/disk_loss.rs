@@ -41,7 +41,7 @@ impl Nemesis {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
         // Health checks can take longer than the fault lasts, which would cancel it.
-        if cluster.deployment.is_always_caught_up {
+        if cluster.target.info.is_always_caught_up {
             return None;
         }
         let nodes = cluster.probes();

@@ -27,12 +27,16 @@ pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>
 pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     let suite = &run.plan.suite;
-    let target = suite.cluster.database();
+    let target = suite.cluster.target();
+    let repairer = target
+        .replicas()
+        .and_then(crate::plan::targets::Replicas::repairer)
+        .expect("the caller has checked the capability");
     let members: Vec<_> = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for node in supervisor.cluster.contexts(&members) {
         let mut retries = RecoveryTimer::start(supervisor).retries(supervisor);
         loop {
-            let repair = target.repair(&node, suite.recovery_timeout());
+            let repair = repairer.repair(&node, suite.recovery_timeout());
             let Err(error) = supervisor.cluster.supervising(repair).await? else { break };
             let failure = format!("`repair` failed for {}: {error:#}", node.name);
             if !retries.may_retry(supervisor, &failure).await? {

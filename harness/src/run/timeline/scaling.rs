@@ -75,7 +75,7 @@ impl Scaling {
         self.follow_change(now, cluster, nemesis).await?;
         if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
-            self.asked = Some(spawn(cluster.keyspace_api()?.survey_load(nodes)));
+            self.asked = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
             self.next = now + self.every;
         }
         let Some(asked) = self.asked.take_if(|asked| asked.is_finished()) else { return Ok(()) };

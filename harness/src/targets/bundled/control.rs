@@ -10,7 +10,7 @@ use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
 
-use crate::plan::targets::interface::Status;
+use crate::plan::targets::Status;
 
 /// Returns an error unless the node answers its clients.
 pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {

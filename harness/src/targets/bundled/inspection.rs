@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use results::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
+use results::marks::{Hits, Marks};
 use store::client::resp::Reply;
+use store::mark::{Mark, hits_in};
 use store::replication::inspection::KeyState;
 use workloads::BoxFuture;
 
@@ -67,6 +69,11 @@ impl Inspector for Bundled {
         let mut variables = BTreeMap::from([entry(EVENTS_VARIABLE, STORE_EVENTS_FILE)]);
         variables.extend(is_local.then(|| entry(TRACES_VARIABLE, STORE_TRACES_FILE)));
         variables
+    }
+
+    fn recorded_marks(&self, text: &str) -> Marks {
+        let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(text, mark) };
+        Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect()
     }
 }
 

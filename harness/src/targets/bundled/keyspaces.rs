@@ -1,6 +1,6 @@
 //! Which nodes of the bundled store hold a key, and how their configuration files change.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -11,12 +11,17 @@ use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
 use super::{Bundled, config, control, foreign, survey};
+use crate::plan::Plan;
 use crate::plan::configuration::{self, Configuration};
 use crate::plan::scale::Survey;
 use crate::plan::targets::NodeContext;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, KeyspaceApi, StopLeftover};
+use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces, StopLeftover};
 
-impl KeyspaceApi for Bundled {
+impl Keyspaces for Bundled {
+    fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String> {
+        super::settings::of_keyspaces(plan)
+    }
+
     fn may_hold_all_copies(
         &self,
         configuration: &Configuration,

@@ -11,9 +11,9 @@ use workloads::connection::Connection;
 use workloads::{BoxFuture, RequestError};
 
 use super::Bundled;
-use crate::targets::NodeContext;
+use crate::plan::targets::NodeContext;
+use crate::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use crate::targets::bundled::control;
-use crate::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 
 impl MembershipApi for Bundled {
     fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {

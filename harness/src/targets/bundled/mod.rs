@@ -17,31 +17,58 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use results::marks::{Hits, Marks};
-use store::mark::{Mark, hits_in};
-use workloads::{BoxFuture, Driver, Protocol};
+use async_trait::async_trait;
+use workloads::Protocol;
 
-use super::membership::MembershipApi;
-use super::{Capability, Launch, NodeContext, ReplicaState, Status, Target};
 use crate::cluster::marks;
 use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
 use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
+use crate::plan::suite::validate::PLANTED_BUGS;
 use crate::plan::suite::{Suite, ValidationError};
 use crate::plan::targets::inspection::Inspector;
-use crate::plan::targets::keyspaces::CONFIG_FILE;
+use crate::plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
+use crate::plan::targets::membership::MembershipApi;
+use crate::plan::targets::{
+    Capability, ClientEnvironment, Launch, NodeContext, ReplicaState, Replicas, Status, Target,
+    TargetInfo,
+};
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
 
 /// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
 pub(crate) const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
 
+/// The client port under `schism up`, so that `redis-cli -h n1` finds it.
+const REDIS_PORT: u16 = 6379;
+/// A node can be told to crash at a named point in its code.
+pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
+/// A node exits on a data directory that it must not use.
+pub(crate) const DISK_IDENTITY: Capability =
+    Capability::Custom("data directories that identify their node");
+
 /// The bundled store. Its nodes are `schism node` processes.
 pub(crate) struct Bundled;
 
+#[async_trait]
 impl Target for Bundled {
-    fn name(&self) -> &str {
-        NAME
+    fn describe(&self, _: &[String]) -> TargetInfo {
+        let mut info = TargetInfo::new(NAME, Arc::new(Protocol::Schism));
+        info.protocol = Some(Protocol::Schism);
+        info.environment = Some(Arc::new(Bundled));
+        info.ports = vec![CLIENT_PORT, PEER_PORT];
+        info.interactive_port = Some(REDIS_PORT);
+        info.capabilities.extend([
+            Capability::Digests,
+            Capability::BackgroundWork,
+            Capability::Upgrade,
+            CRASH_POINTS,
+            DISK_IDENTITY,
+            PLANTED_BUGS,
+        ]);
+        info.needs_sandbox = false;
+        info.refuses_foreign_data = true;
+        info
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
@@ -59,84 +86,52 @@ impl Target for Bundled {
         Ok(Launch { environment, startup: node.timeouts.startup(), ..launch })
     }
 
-    fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Protocol::Schism)
+    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
+        validate::options(suite)
     }
 
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
-        Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
+    async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
+        control::ping(node.address, timeout).await
     }
 
-    fn ports(&self) -> Vec<u16> {
-        vec![CLIENT_PORT, PEER_PORT]
-    }
-
-    fn capabilities(&self) -> Vec<Capability> {
-        vec![
-            Capability::ReplicaReads,
-            Capability::Digests,
-            Capability::BackgroundWork,
-            Capability::Keyspaces,
-            Capability::CrashPoints,
-            Capability::DiskIdentity,
-            Capability::Upgrade,
-            Capability::Instrumented,
-        ]
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
         Some(self)
+    }
+}
+
+impl ClientEnvironment for Bundled {
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
+        Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
+    }
+}
+
+#[async_trait]
+impl Replicas for Bundled {
+    async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
+        let busy = control::quiet(node.address, timeout).await?.pending();
+        let digests = control::roots(node.address, timeout).await?;
+        Ok(ReplicaState { busy, digests, position: None })
+    }
+
+    async fn status(&self, node: &NodeContext, timeout: Duration) -> Result<Status> {
+        control::status(node.address, timeout).await
+    }
+
+    fn count(&self, suite: &Suite, keyspace: &str) -> usize {
+        let keyspace = suite.cluster.keyspaces.get(keyspace);
+        keyspace.map_or(1, |it| Configuration::initial(suite).replicas(it.n).iter().sum())
     }
 
     fn inspector(&self) -> Option<&dyn Inspector> {
         Some(self)
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
-        validate::options(suite)
+    fn keyspaces(&self) -> Option<&dyn Keyspaces> {
+        Some(self)
     }
-
-    fn replicas(&self, suite: &Suite, keyspace: &str) -> usize {
-        let keyspace = suite.cluster.keyspaces.get(keyspace);
-        keyspace.map_or(1, |it| Configuration::initial(suite).replicas(it.n).iter().sum())
-    }
-
-    fn settings(&self, plan: &Plan) -> BTreeMap<String, String> {
-        settings::of_keyspaces(plan)
-    }
-
-    fn protocol(&self) -> Option<Protocol> {
-        Some(Protocol::Schism)
-    }
-
-    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
-        Box::pin(control::ping(node.address, timeout))
-    }
-
-    fn status<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<Status>> {
-        Box::pin(control::status(node.address, timeout))
-    }
-
-    fn replica_state<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<ReplicaState>> {
-        Box::pin(async move {
-            let busy = control::quiet(node.address, timeout).await?.pending();
-            let digests = control::roots(node.address, timeout).await?;
-            Ok(ReplicaState { busy, digests, position: None })
-        })
-    }
-}
-
-/// Counts the coverage marks in the text that nodes have recorded.
-pub(crate) fn parse_marks(text: &str) -> Marks {
-    let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(text, mark) };
-    Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect()
 }

@@ -38,28 +38,26 @@ fn runs_in_python(script: &str) -> bool {
     Command::new("python3").args(["-c", script]).output().is_ok_and(|it| it.status.success())
 }
 
-impl BuiltIn {
-    /// Whether it needs the Python clients even without a workload, for its checks or its setup.
-    pub(super) fn runs_client(&self) -> bool {
-        REFERENCE.is_match(&format!("{:?}", Description { client: None, ..self.description() }))
-    }
+/// Whether it needs the Python clients even without a workload, for its checks or its setup.
+pub(super) fn runs_client(target: &BuiltIn) -> bool {
+    REFERENCE.is_match(&format!("{:?}", Description { client: None, ..target.description() }))
+}
 
-    /// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
-    pub(crate) fn missing_driver(&self) -> Option<&'static str> {
-        self.missing_package(self.name == "mysql")
-    }
+/// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
+pub(crate) fn missing_driver(target: &BuiltIn) -> Option<&'static str> {
+    missing_package(target, target.name == "mysql")
+}
 
-    fn missing_package(&self, needs_rsa: bool) -> Option<&'static str> {
-        let package = self.driver?;
-        let module = package.trim_end_matches("-driver");
-        let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
-        let is_present = runs_in_python(&script);
-        if package != "pymysql" {
-            return (!is_present).then_some(package);
-        }
-        let is_complete = is_present && (!needs_rsa || runs_in_python("import cryptography"));
-        (!is_complete).then_some(PYMYSQL_WITH_RSA)
+fn missing_package(target: &BuiltIn, needs_rsa: bool) -> Option<&'static str> {
+    let package = target.driver?;
+    let module = package.trim_end_matches("-driver");
+    let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
+    let is_present = runs_in_python(&script);
+    if package != "pymysql" {
+        return (!is_present).then_some(package);
     }
+    let is_complete = is_present && (!needs_rsa || runs_in_python("import cryptography"));
+    (!is_complete).then_some(PYMYSQL_WITH_RSA)
 }
 
 impl Definition {
@@ -82,8 +80,10 @@ impl Definition {
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        crate::targets::registry::built_in(target)?
-            .missing_package(has_password && !self.runs_mariadb())
+        missing_package(
+            crate::plan::registry::built_in(target)?,
+            has_password && !self.runs_mariadb(),
+        )
     }
 
     /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.
@@ -122,8 +122,8 @@ impl Definition {
     /// Returns the files to write into a node's directory.
     pub(super) fn client_files(&self, plan: &Plan) -> impl Iterator<Item = (String, String)> {
         let templates = format!("{:?} {:?}", self.description, plan.faults);
-        let is_needed = REFERENCE.is_match(&templates)
-            || self.role_bases.iter().flatten().any(BuiltIn::runs_client);
+        let is_needed =
+            REFERENCE.is_match(&templates) || self.role_bases.iter().flatten().any(runs_client);
         let files = if is_needed { FILES } else { &[] };
         files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }

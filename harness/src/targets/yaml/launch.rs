@@ -9,12 +9,12 @@ use super::Definition;
 use crate::cluster::http::Endpoint;
 use crate::plan::suite::{ValidationError, spread_replicas, steps};
 use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
-use crate::targets::Target as _;
+
 use crate::targets::templates::{Templates, Variables};
 
 impl Definition {
     pub(super) fn templates(&self, variables: Variables) -> Templates {
-        let groups = self.groups(std::slice::from_ref(&variables.node));
+        let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let members = variables.clone().within_target(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
         let replicas = replicas.map_or(members, |it| it.min(members));

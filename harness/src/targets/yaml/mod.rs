@@ -1,6 +1,5 @@
 //! A target that YAML describes: templates for its commands and files, and a built-in or subprocess client.
 
-mod built_in;
 pub(crate) mod clients;
 mod connection;
 mod joining;
@@ -16,23 +15,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use async_trait::async_trait;
 use itertools::Itertools as _;
 use tokio::net::TcpStream;
-use workloads::{BoxFuture, Driver, Leadership, Protocol};
+use workloads::{Driver, Leadership, Protocol};
 
-pub(crate) use self::built_in::BuiltIn;
 pub(crate) use self::ready_made::for_role;
 pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
 
-use super::{Capability, Launch, MarkSource, NodeContext, NodeGroup, ReplicaState, Target};
 use crate::cluster::http;
 use crate::plan::Plan;
 use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{NODES_MAX, Suite, ValidationError, steps};
-use crate::plan::targets::interface::Deployment;
 use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{Check, Description, NodeKind};
+use crate::plan::targets::{
+    BuiltIn, Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext,
+    NodeKind, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
+};
 
 /// A complete description.
 #[derive(Clone, Debug, PartialEq)]
@@ -108,6 +108,19 @@ impl Definition {
         })
     }
 
+    fn list_capabilities(&self) -> Vec<Capability> {
+        let has_standing = self.client.has_standing();
+        let capabilities = [
+            (Capability::Failover, !self.description.promote.is_empty()),
+            (Capability::ReplicaReads, !self.client.needs_primary()),
+            (Capability::Digests, has_standing),
+            // A write is in the log before it is acknowledged, so equal positions include it.
+            (Capability::BackgroundWork, has_standing),
+            (Capability::Upgrade, self.node_descriptions().iter().any(|it| it.program.is_some())),
+        ];
+        capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
+    }
+
     fn repair_command(&self) -> &[String] {
         self.description.repair.as_deref().unwrap_or_default()
     }
@@ -164,13 +177,36 @@ fn server_name(description: &Description) -> Option<&String> {
     description.image.as_ref().or(description.program.as_ref()).or(description.start.first())
 }
 
+#[async_trait]
 impl Target for Definition {
-    fn name(&self) -> &str {
-        &self.name
+    fn describe(&self, nodes: &[String]) -> TargetInfo {
+        let own_ports = self.example_nodes().map(|node| self.port_of(node));
+        let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
+        let mut info = TargetInfo::new(&self.name, self.restrict(self.logged_in()));
+        info.protocol = Some(self.client.clone());
+        info.environment = Some(Arc::new(self.clone()));
+        info.ports = own_ports.chain(other_ports.copied()).unique().collect();
+        info.groups = self.node_groups(nodes);
+        for group in &mut info.groups {
+            group.uses_program = group.nodes.first().is_some_and(|it| self.starts_program(it));
+        }
+        info.capabilities = self.list_capabilities();
+        info.actions = self.description.actions.clone();
+        info.marks =
+            self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect();
+        info.uses_program =
+            info.groups.iter().any(|it| it.uses_program && it.program == self.description.program);
+        info.relaunches = true;
+        info.is_always_caught_up = true;
+        info.declared_replicas = self.description.replicas;
+        info.isolated_reads = self.description.isolated_reads;
+        info.quorums = self.description.quorums.clone().unwrap_or_default();
+        info.job_hint = "If it is meant to exit, give it a role with `job: true`";
+        info
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
-        let mut launch = self.render_launch(node.into(), None)?;
+        let mut launch = self.render_launch(node.into(), node.program.as_deref())?;
         launch.files = self.client_files(plan).chain(launch.files).collect();
         launch.depends_on = self.dependencies_of(&node.name);
         let base = self.role_base(&node.name);
@@ -179,99 +215,6 @@ impl Target for Definition {
                 self.connection(node)?.into_iter().chain(launch.environment).collect();
         }
         Ok(Launch { install: base.or(self.base).map(|it| it.install.to_owned()), ..launch })
-    }
-
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        Ok(self.render_connection(&node.into())?)
-    }
-
-    fn driver(&self) -> Arc<dyn Driver> {
-        self.restrict(self.logged_in())
-    }
-
-    fn driver_with(&self, node: &NodeContext) -> Arc<dyn Driver> {
-        self.restrict(self.client_in(&node.local_home))
-    }
-
-    fn groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
-        self.node_groups(nodes)
-    }
-
-    fn deployment(&self) -> Deployment {
-        Deployment {
-            job_hint: "If it is meant to exit, give it a role with `job: true`",
-            is_always_caught_up: true,
-            has_role_with_failover: self.ready_made_roles().any(|(_, it)| !it.promote.is_empty()),
-            replicas: self.description.replicas,
-            isolated_reads: self.description.isolated_reads,
-            quorums: self.description.quorums.clone().unwrap_or_default(),
-            ..Deployment::default()
-        }
-    }
-
-    fn actions(&self) -> BTreeMap<String, Vec<String>> {
-        self.description.actions.clone()
-    }
-
-    fn check_prerequisites(&self) -> Result<()> {
-        self.login().map_err(anyhow::Error::msg)?;
-        let mut bases = self.role_bases.iter().flatten().filter(|it| it.runs_client());
-        let missing = bases.find_map(BuiltIn::missing_driver);
-        let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
-        anyhow::bail!("the client needs python3 with {package}: pip install {package}")
-    }
-
-    fn validate_upgrade(&self, nodes: &[String]) -> Result<(), String> {
-        if !nodes.iter().all(|it| self.starts_program(it)) {
-            return Err(
-                "needs a target that has a `program`, and starts it as `{{program}}`".to_owned()
-            );
-        }
-        if !nodes.iter().map(|it| &self.description_of(it).program).all_equal() {
-            return Err("would replace different programs; select one role with `nodes`".to_owned());
-        }
-        Ok(())
-    }
-
-    fn relaunch(&self, node: &NodeContext, program: Option<&str>) -> Result<Option<Launch>> {
-        Ok(Some(self.render_launch(node.into(), program)?))
-    }
-
-    fn setup_group<'a>(
-        &'a self,
-        suite: &'a Suite,
-        nodes: &'a [NodeContext],
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.set_up_role(suite, nodes))
-    }
-
-    fn ports(&self) -> Vec<u16> {
-        let own = self.example_nodes().map(|node| self.port_of(node));
-        let others = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
-        own.chain(others.copied()).unique().collect()
-    }
-
-    fn capabilities(&self) -> Vec<Capability> {
-        let has_standing = self.client.has_standing();
-        let descriptions = || self.node_descriptions().iter();
-        let has_leader = has_standing
-            || self.has_role_with_standing()
-            || descriptions().any(|it| it.leader.is_some());
-        let capabilities = [
-            (Capability::Leader, has_leader),
-            (Capability::Failover, !self.description.promote.is_empty()),
-            (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, has_standing),
-            // A write is in the log before it is acknowledged, so equal positions include it.
-            (Capability::BackgroundWork, has_standing),
-            (Capability::Repair, !self.repair_command().is_empty()),
-            (Capability::Upgrade, descriptions().any(|it| it.program.is_some())),
-        ];
-        capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
-    }
-
-    fn membership(&self) -> Option<&dyn MembershipApi> {
-        self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
@@ -284,7 +227,105 @@ impl Target for Definition {
         marks.map_err(|message| ValidationError::at(steps!["cluster", "target", "marks"], message))
     }
 
-    fn replicas(&self, suite: &Suite, _: &str) -> usize {
+    async fn setup(&self, suite: &Suite, scope: SetupScope, nodes: &[NodeContext]) -> Result<()> {
+        if scope == SetupScope::Group {
+            return self.set_up_role(suite, nodes).await;
+        }
+        let mut own = nodes.to_vec();
+        own.sort_by_key(|it| it.group().ready_made.is_some());
+        self.run_setup(&self.description.setup, suite, &own).await?;
+        let serving = nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
+        self.prepare_for_clients(suite, &serving).await?;
+        self.require_cas(suite, &serving).await
+    }
+
+    async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
+        // Starting a program takes longer than a request.
+        let (timeout, key) = match self.description_of(&node.name).ready {
+            Some(Check::Command(_)) => (node.timeouts.command(), "command"),
+            _ => (node.timeouts.connect.unwrap_or(timeout), "connect"),
+        };
+        let result = tokio::time::timeout(timeout, self.check_ready(node)).await;
+        result.with_context(|| format!("no answer within {timeout:?} (`timeouts.{key}`)"))?
+    }
+
+    fn leader(&self) -> Option<&dyn Leader> {
+        let has_check =
+            self.node_descriptions().iter().any(|it| it.leader.is_some() || !it.promote.is_empty());
+        (has_check || self.client.has_standing() || self.has_role_with_standing()).then_some(self)
+    }
+
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
+    }
+
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
+    }
+}
+
+impl ClientEnvironment for Definition {
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        Ok(self.render_connection(&node.into())?)
+    }
+
+    fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
+        Some(self.restrict(self.client_in(&node.local_home)))
+    }
+
+    fn check_prerequisites(&self) -> Result<()> {
+        self.login().map_err(anyhow::Error::msg)?;
+        let mut bases = self.role_bases.iter().flatten().filter(|it| clients::runs_client(it));
+        let missing = bases.find_map(clients::missing_driver);
+        let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
+        anyhow::bail!("the client needs python3 with {package}: pip install {package}")
+    }
+}
+
+#[async_trait]
+impl Leader for Definition {
+    async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
+        let standing = if !has_client(node) {
+            None
+        } else if self.description_of(&node.name).promote.is_empty() {
+            self.client_of(node).standing(node.address, timeout).await?
+        } else {
+            self.client_of(node).candidate_standing(node.address, timeout).await?
+        };
+        let standing = standing.unwrap_or_default();
+        let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
+        let timeout = timeout.max(node.timeouts.command());
+        let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
+        Ok(Leadership { leads: leads.is_ok(), ..standing })
+    }
+
+    async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
+        let command = self
+            .templates(node.into())
+            .command("promote", &self.description_of(&node.name).promote)?;
+        node.run(&command, timeout).await
+    }
+}
+
+#[async_trait]
+impl Replicas for Definition {
+    async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
+        let timeout = node.timeouts.connect.unwrap_or(timeout);
+        if !has_client(node) {
+            return self.ready(node, timeout).await.map(|()| ReplicaState::default());
+        }
+        if let Err(error) = self.ready(node, timeout).await
+            && !self.client_of(node).is_up_to_date(node.address, timeout).await
+        {
+            return Err(error);
+        }
+        let replica = self.client_of(node).replica_standing(node.address, timeout).await?;
+        let position = replica.as_ref().map(|it| it.received);
+        let digests = replica.into_iter().map(|it| (it.group, it.progress)).collect();
+        Ok(ReplicaState { busy: None, digests, position })
+    }
+
+    fn count(&self, suite: &Suite, _: &str) -> usize {
         if suite.cluster.spares > 0 || suite.faults.iter().any(FaultSpec::changes_members) {
             return 0;
         }
@@ -292,109 +333,16 @@ impl Target for Definition {
         self.description.replicas.map_or_else(|| self.client.replicas(nodes), |it| it.min(nodes))
     }
 
-    fn marks(&self) -> BTreeMap<String, MarkSource> {
-        self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect()
+    fn repairer(&self) -> Option<&dyn Repairer> {
+        (!self.repair_command().is_empty()).then_some(self)
     }
+}
 
-    fn uses_program(&self) -> bool {
-        let program = &self.description.program;
-        self.example_nodes()
-            .any(|node| self.description_of(node).program == *program && self.starts_program(node))
-    }
-
-    fn protocol(&self) -> Option<Protocol> {
-        Some(self.client.clone())
-    }
-
-    fn setup<'a>(
-        &'a self,
-        suite: &'a Suite,
-        nodes: &'a [NodeContext],
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async {
-            let mut own = nodes.to_vec();
-            own.sort_by_key(|it| it.group().ready_made.is_some());
-            self.run_setup(&self.description.setup, suite, &own).await?;
-            let serving =
-                nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
-            self.prepare_for_clients(suite, &serving).await?;
-            self.require_cas(suite, &serving).await
-        })
-    }
-
-    fn ready<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
-        // Starting a program takes longer than a request.
-        let (timeout, key) = match self.description_of(&node.name).ready {
-            Some(Check::Command(_)) => (node.timeouts.command(), "command"),
-            _ => (node.timeouts.connect.unwrap_or(timeout), "connect"),
-        };
-        Box::pin(async move {
-            let result = tokio::time::timeout(timeout, self.check_ready(node)).await;
-            result.with_context(|| format!("no answer within {timeout:?} (`timeouts.{key}`)"))?
-        })
-    }
-
-    fn replica_state<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<ReplicaState>> {
-        let timeout = node.timeouts.connect.unwrap_or(timeout);
-        Box::pin(async move {
-            if !has_client(node) {
-                return self.ready(node, timeout).await.map(|()| ReplicaState::default());
-            }
-            if let Err(error) = self.ready(node, timeout).await
-                && !self.client_of(node).is_up_to_date(node.address, timeout).await
-            {
-                return Err(error);
-            }
-            let replica = self.client_of(node).replica_standing(node.address, timeout).await?;
-            let position = replica.as_ref().map(|it| it.received);
-            let digests = replica.into_iter().map(|it| (it.group, it.progress)).collect();
-            Ok(ReplicaState { busy: None, digests, position })
-        })
-    }
-
-    fn role<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<Leadership>> {
-        Box::pin(async move {
-            let standing = if !has_client(node) {
-                None
-            } else if self.description_of(&node.name).promote.is_empty() {
-                self.client_of(node).standing(node.address, timeout).await?
-            } else {
-                self.client_of(node).candidate_standing(node.address, timeout).await?
-            };
-            let standing = standing.unwrap_or_default();
-            let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
-            let timeout = timeout.max(node.timeouts.command());
-            let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
-            Ok(Leadership { leads: leads.is_ok(), ..standing })
-        })
-    }
-
-    fn promote<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            let command = self
-                .templates(node.into())
-                .command("promote", &self.description_of(&node.name).promote)?;
-            node.run(&command, timeout).await
-        })
-    }
-
-    fn repair<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            let command = self.templates(node.into()).command("repair", self.repair_command())?;
-            node.run(&command, timeout).await
-        })
+#[async_trait]
+impl Repairer for Definition {
+    async fn repair(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
+        let command = self.templates(node.into()).command("repair", self.repair_command())?;
+        node.run(&command, timeout).await
     }
 }
 

@@ -8,9 +8,9 @@ use itertools::Itertools as _;
 use workloads::Protocol;
 
 use super::{BuiltIn, Definition};
+use crate::plan::registry;
 use crate::plan::suite::{ValidationError, steps};
 use crate::plan::targets::{Description, MarkSource, NodeKind, NodeRole};
-use crate::targets::registry;
 
 /// Returns the target that each role names in `like`.
 pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, ValidationError> {
@@ -36,12 +36,12 @@ pub(crate) fn for_role(name: &str) -> Result<BuiltIn, String> {
     let why = match registry::built_in(name) {
         Some(base) if fits(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
-        None if registry::names().iter().any(|it| it == name) => {
+        None if registry::target_names().iter().any(|it| it == name) => {
             format!("{name} is not defined in YAML")
         }
         None => format!("there is no target `{name}`"),
     };
-    let known = registry::BUILT_IN.iter().filter(fits).map(|it| it.name).join(", ");
+    let known = registry::ready_made().iter().filter(fits).map(|it| it.name).join(", ");
     Err(format!("{why}; these can share a cluster: {known}"))
 }
 
@@ -151,7 +151,7 @@ impl Definition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::targets::Target as _;
+    
     use crate::targets::templates::{Member, Variables};
 
     fn target(yaml: &str) -> Definition {
@@ -203,7 +203,7 @@ mod tests {
     #[test]
     fn a_ready_made_role_serves_clients_only_if_no_other_role_can() {
         let serving = |yaml: &str| {
-            let groups = target(yaml).groups(&[]).into_iter();
+            let groups = target(yaml).node_groups(&[]).into_iter();
             groups.filter(|it| it.serves_clients).map(|it| it.name).join(" ")
         };
         assert_eq!(serving(SHOP), "orders");
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn every_ready_made_target_has_a_connection_string() {
-        for base in registry::BUILT_IN {
+        for base in registry::ready_made() {
             let alone = Definition::new(&Description::like(base.name), Some(base)).unwrap();
             let strings = alone.render_connection(&alone.example_variables("n1")).unwrap();
             assert!(strings.values().any(|it| it.contains("10.0.0.1")), "{}", base.name);

@@ -28,6 +28,7 @@ impl Definition {
                     .unwrap_or(2),
                 image: description.image.clone(),
                 volume: description.volume.clone(),
+                uses_program: true,
                 program: description.program.clone(),
                 ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMade {
                     has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),

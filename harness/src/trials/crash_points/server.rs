@@ -116,7 +116,7 @@ impl Subject for ServerSubject {
             repeat: repeat.to_owned(),
             nodes: plan.suite.node_names(),
             interrupted: false,
-            configuration: plan.suite.cluster.database().settings(plan),
+            configuration: plan.settings(),
         };
         Ok(results::render_all(&run, &info, &history, findings).map(drop)?)
     }

@@ -35,7 +35,7 @@ impl Search<'_> {
             anomalies.iter().take(WITNESSES_MAX).flat_map(|it| short_stories(&story, it, history));
         let witnesses = witnesses.take(WITNESSES_MAX).collect_vec();
         let starts_processes =
-            matches!(self.plan.suite.cluster.database().protocol(), Some(Protocol::Command(_)));
+            matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if starts_processes {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.is_reliable) = (1, true);

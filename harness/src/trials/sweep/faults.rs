@@ -1,5 +1,6 @@
 //! The columns of a sweep. Ready-made ones have one fault each, after enough time without it to compare with.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -10,7 +11,7 @@ use serde_yaml::with::singleton_map_recursive;
 
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Phases;
-use crate::targets::Capability;
+use crate::plan::targets::{Capability, ResolvedTarget};
 
 /// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
 /// that were due during the fault have been sent or shed before clients stop.
@@ -64,11 +65,11 @@ pub(crate) struct Faults {
 }
 
 impl Faults {
-    /// Returns the requested columns, or else those of `defaults`, for targets with these capabilities.
+    /// Returns the requested columns, or else those of `defaults`, for these `targets`.
     pub(super) fn columns(
         &self,
         defaults: &[Fault],
-        targets: &[Vec<Capability>],
+        targets: &[Arc<ResolvedTarget>],
     ) -> Result<IndexMap<String, Column>> {
         ensure!(self.lasting.is_none_or(|it| it.as_millis() > 0), "--lasting must be at least 1ms");
         let kinds = if self.kinds.is_empty() { defaults } else { &self.kinds };
@@ -80,10 +81,14 @@ impl Fault {
     pub(super) const USUAL: [Fault; 4] =
         [Fault::Partition, Fault::Delay, Fault::Kill, Fault::Pause];
 
-    /// Returns name and column for rows whose targets have these capabilities.
-    fn column(self, lasting: Option<Duration>, targets: &[Vec<Capability>]) -> (String, Column) {
+    /// Returns name and column for rows with these `targets`.
+    fn column(
+        self,
+        lasting: Option<Duration>,
+        targets: &[Arc<ResolvedTarget>],
+    ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times = if targets.iter().all(|it| it.contains(&Capability::Keyspaces)) {
+        let times = if targets.iter().all(|it| it.supports(Capability::Placement)) {
             TIMES_MS
         } else {
             TIMES_OF_TARGETS_MS
@@ -96,7 +101,7 @@ impl Fault {
         // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
         let strikes_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
-                && targets.iter().all(|it| it.contains(&Capability::Leader));
+                && targets.iter().all(|it| it.supports(Capability::Leader));
         let (nodes, whom) =
             if strikes_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =

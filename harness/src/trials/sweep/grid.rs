@@ -12,7 +12,7 @@ use super::prediction::Prediction;
 use super::{Fault, theory};
 use crate::plan::suite::Suite;
 use crate::plan::suite::store_options::to_yaml_without_ignored;
-use crate::targets::Capability;
+use crate::plan::targets::Capability;
 use crate::trials::write_text;
 
 /// The longest part of a directory's name that a row or column gives.
@@ -69,7 +69,7 @@ impl Grid {
     /// Names the policies of the bundled store that the cells measure. Empty for other targets.
     pub(crate) fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
-        let suites = suites.filter(|it| it.cluster.supports(Capability::Keyspaces));
+        let suites = suites.filter(|it| it.cluster.supports(Capability::Placement));
         let keyspaces = suites.flat_map(|suite| {
             suite
                 .workloads

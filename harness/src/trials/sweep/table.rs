@@ -122,10 +122,8 @@ impl Table {
 
     fn all_columns(&self, faults: &Faults) -> Result<IndexMap<String, Column>> {
         // A mistake in a target is reported when its suite is validated.
-        let target =
-            |row: &Row| crate::targets::registry::resolve(row.cluster.target.as_ref()).ok();
         let targets =
-            self.rows.values().filter_map(target).map(|it| it.capabilities()).collect_vec();
+            self.rows.values().filter_map(|row| row.cluster.try_target().ok()).collect_vec();
         let defaults: &[Fault] = if self.columns.is_empty() { &Fault::USUAL } else { &[] };
         let mut columns = self.columns.clone();
         for (name, column) in faults.columns(defaults, &targets)? {

@@ -26,8 +26,8 @@ struct Case {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_plain =
-        cluster.supports(crate::targets::Capability::Keyspaces) && cluster.datacentres.is_empty();
+    let is_plain = cluster.supports(crate::plan::targets::Capability::Placement)
+        && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
     let count = |level| match level {
         Level::Count(count) => count,

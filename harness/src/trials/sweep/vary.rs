@@ -51,8 +51,7 @@ pub(crate) fn vary(
     let keeps_faults = faults.kinds.is_empty();
     ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
     let variants = variants(file, text, variations)?;
-    let targets =
-        variants.iter().map(|it| it.suite.cluster.database().capabilities()).collect_vec();
+    let targets = variants.iter().map(|it| it.suite.cluster.target()).collect_vec();
     let columns = faults.columns(&[], &targets)?;
     let mut grid = Grid::default();
     for Variant { name, suite } in variants {

@@ -17,7 +17,7 @@ pub(crate) const AS_SCHISM: &str = "SCHISM_TEST_CUSTOM_FAULT";
 
 pub(crate) fn main() -> ExitCode {
     register::<Touch>();
-    harness::targets::register(crate::library::Standalone::default());
+    harness::api::register_target(crate::library::Standalone::default());
     workloads::registry::register::<crate::verdicts::own_checkers::Mailbox>();
     harness::cli::main().into()
 }

@@ -133,7 +133,7 @@ impl<'p> Rule<'p> {
     pub(crate) fn new(plan: &'p Plan, history: &History) -> Rule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
         let subjects = suite.workloads.iter().map(|load| Subject::new(&suite, load)).collect();
-        let isolated_reads = suite.cluster.database().deployment().isolated_reads;
+        let isolated_reads = suite.cluster.target().info.isolated_reads;
         let has_repair = suite.cluster.supports(Capability::Repair);
         Rule { plan, subjects, isolated_reads, has_repair, drains: true }
     }

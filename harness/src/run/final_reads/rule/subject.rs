@@ -36,17 +36,17 @@ pub(crate) struct Subject {
 impl Subject {
     pub(super) fn new(suite: &Suite, load: &Load) -> Subject {
         let workload = load.workload.build();
-        let target = suite.cluster.database();
-        let replicas = target.replicas(suite, workload.keyspace());
+        let target = suite.cluster.target();
+        let replicas = target.replica_count(suite, workload.keyspace());
         let checkers = workload.checkers(replicas, &Budget::default());
-        let is_isolated = target.deployment().isolated_reads.is_some();
+        let is_isolated = target.info.isolated_reads.is_some();
         Subject {
             needs: checkers.iter().map(|it| it.needs()).collect(),
             checkers,
             demands_local_reads: load.workload.demands_local_reads()
                 || is_isolated && load.workload.compares_replicas(),
             replicas,
-            declared_replicas: target.deployment().replicas,
+            declared_replicas: target.info.declared_replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
             has_ordinary_reads: workload.operations().contains(&Function::Read),
             placement: suite.nodes_of(&load.placement),

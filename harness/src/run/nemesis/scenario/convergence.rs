@@ -59,7 +59,7 @@ async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), Str
     for (name, probe) in nodes {
         let knows_shards = match probe.node.group().ready_made {
             Some(target) => target.has_standing,
-            None => !matches!(probe.target.protocol(), None | Some(Protocol::Command(_))),
+            None => !matches!(probe.target.info.protocol, None | Some(Protocol::Command(_))),
         };
         if !knows_shards || !probe.target.supports(Capability::Leader) {
             continue;

@@ -52,7 +52,8 @@ fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
         peer.is_spare = cluster.is_spare(&peer.name);
     }
     node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|it| *it == peer.name));
-    suite.cluster.database().connection(&node)
+    let environment = suite.cluster.target().info.environment.clone();
+    environment.map_or(Ok(BTreeMap::new()), |it| it.connection(&node))
 }
 
 pub(super) fn status(
@@ -130,7 +131,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
 
 pub(super) fn show_key(cluster: &Cluster, key: String) -> impl Future<Output = Reply> + use<> {
     let suite = &cluster.plan.suite;
-    let target = suite.cluster.database();
+    let target = suite.cluster.target();
     let nodes = cluster.contexts(&suite.node_names());
     let unsupported =
         CallError::Refused(format!("`show` {}", lacks(suite, Capability::Inspection)));

@@ -16,7 +16,7 @@ use super::faults::{self, Offer};
 use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
-use crate::plan::targets::Capability;
+
 
 /// When the first fault begins, so that nodes have data by then.
 const BEGIN: Duration = Duration::from_millis(500);
@@ -40,7 +40,7 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
         let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
         // An external target is not known to survive two faults of one kind at once.
         let is_own_kind = |it: &&FaultSpec| {
-            it.kind() == fault.kind() && !suite.cluster.supports(Capability::Instrumented)
+            it.kind() == fault.kind() && suite.cluster.target().info.needs_sandbox
         };
         let ends = suite.faults.iter().filter(is_own_kind).map(FaultSpec::pace);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();

@@ -42,20 +42,22 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
 /// Whether `suite` has several external nodes, and no way to tell a leader among them.
 pub(super) fn is_leaderless(suite: &Suite) -> bool {
     let lacks = |capability| !suite.cluster.supports(capability);
-    suite.cluster.nodes > 1 && lacks(Capability::Leader) && lacks(Capability::Instrumented)
+    suite.cluster.nodes > 1
+        && lacks(Capability::Leader)
+        && suite.cluster.target().info.needs_sandbox
 }
 
 /// Varies all workloads of `suite`, within what it promises.
 pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
-    let target = suite.cluster.database();
-    let equivalents = target.protocol().map_or(&[][..], |it| it.equivalents());
+    let target = suite.cluster.target();
+    let equivalents = target.info.protocol.as_ref().map_or(&[][..], |it| it.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
         let named =
             equivalents.iter().map(|it| (json!(it).as_str().unwrap_or_default().to_owned(), it));
         *target = target.with_client(choices.labelled("client", named).clone());
     }
     let adds_deletes =
-        is_leaderless(suite) && target.driver().supports(Datatype::Register, &Function::Delete);
+        is_leaderless(suite) && target.info.driver.supports(Datatype::Register, &Function::Delete);
     for load in &mut suite.workloads {
         // A node without a client could stop serving unnoticed.
         let clients_min = if load.placement == Placement::PerNode {
@@ -63,7 +65,7 @@ pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
         } else {
             1
         };
-        let has_keyspaces = target.supports(Capability::Keyspaces);
+        let has_keyspaces = target.supports(Capability::Placement);
         vary_load(load, has_keyspaces, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }

@@ -200,7 +200,7 @@ fn require_recovery(suite: &mut Suite) {
         strict.phases.quiesce = suite.phases.quiesce * 2;
         strict.timeouts.recovery = suite.timeouts.recovery.map(|it| it * 2);
     }
-    let is_external = !suite.cluster.supports(Capability::Instrumented);
+    let is_external = suite.cluster.target().info.needs_sandbox;
     if is_external && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
         strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP);
     }

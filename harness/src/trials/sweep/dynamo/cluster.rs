@@ -8,11 +8,11 @@ use results::sweep::dynamo::Datacentre;
 
 use super::{DynamoTable, Subject};
 use crate::plan::impairment::Impairment;
+use crate::plan::registry;
 use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Suite, spread_replicas};
+use crate::plan::targets::BuiltIn;
 use crate::plan::targets::{Capability, Description, TargetSpec};
-use crate::targets::registry;
-use crate::targets::yaml::BuiltIn;
 
 const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
@@ -39,7 +39,7 @@ impl DynamoTable {
         let own = subject.variables()?.remove("n");
         values.extend(asked.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
         let mut suite = subject.parse(&values)?;
-        let is_bundled = suite.cluster.supports(Capability::Keyspaces);
+        let is_bundled = suite.cluster.supports(Capability::Placement);
         let own = own.and_then(|it| it.parse().ok());
         let n = asked.or(own).or((!subject.is_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
@@ -83,7 +83,7 @@ impl DynamoTable {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_suite {
             // Other servers start slowly, and with N nodes theory gives exact shares.
-            let is_bundled = suite.cluster.supports(Capability::Keyspaces);
+            let is_bundled = suite.cluster.supports(Capability::Placement);
             suite.cluster.nodes = usize::from(if !is_bundled {
                 n | 1
             } else if n < 5 {
@@ -135,7 +135,7 @@ fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
         let target = Description { replicas: asked, ..own };
         suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
     }
-    let replicas = suite.cluster.database().replicas(suite, "");
+    let replicas = suite.cluster.target().replica_count(suite, "");
     match asked {
         Some(asked) if asked > suite.cluster.nodes => Ok(asked),
         Some(asked) if asked != replicas => bail!(

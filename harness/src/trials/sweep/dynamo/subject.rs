@@ -56,9 +56,9 @@ impl Subject {
 
     /// Returns where R and W are set in `suite`, and what the target says of them.
     pub(super) fn control(&self, suite: &Suite) -> Result<(Control, Quorums)> {
-        let mut quorums = suite.cluster.database().deployment().quorums;
+        let mut quorums = suite.cluster.target().info.quorums.clone();
         let variables = self.variables()?;
-        let control = if suite.cluster.supports(Capability::Keyspaces) {
+        let control = if suite.cluster.supports(Capability::Placement) {
             Control::Keyspace
         } else if quorums.per_request {
             Control::Request

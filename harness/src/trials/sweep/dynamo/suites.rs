@@ -14,7 +14,7 @@ use workloads::WorkloadSpec;
 use super::{Control, Experiments};
 use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Load, Suite, Timeouts, validate};
-use crate::targets::Capability;
+
 use crate::trials::sweep::faults::Column;
 use crate::trials::sweep::grid::heading;
 use crate::trials::sweep::prediction::Prediction;
@@ -118,7 +118,7 @@ impl Experiments<'_> {
         };
         let faults = Faults { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
-        for (name, column) in faults.columns(&[], &[vec![Capability::Keyspaces]])? {
+        for (name, column) in faults.columns(&[], &[])? {
             let with = |kind: &str, mut options: Value, about: &str| -> Result<Column> {
                 options["at"] = json!("0s");
                 options["lasting"] = json!(in_milliseconds(lasting));

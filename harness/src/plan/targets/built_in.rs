@@ -30,7 +30,7 @@ impl BuiltIn {
     }
 
     pub(crate) fn description(&self) -> Description {
-        // Every question about a suite's capabilities gets here.
+        // Sweeps and explorations parse many suites.
         static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());
         let parse =
             || serde_yaml::from_str(self.text).expect("a test parses every built-in target");

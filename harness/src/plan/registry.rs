@@ -1,0 +1,114 @@
+//! The targets and faults that suites can name.
+//!
+//! This crate implements none of them. The program that links it submits its own with [`BuiltIns`], and users of the
+//! library add theirs at run time. The registry belongs to the process, because serde gives a parser no context.
+
+use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard};
+
+use itertools::Itertools as _;
+use workloads::Protocol;
+
+use super::suite::{ValidationError, steps};
+use super::targets::{BuiltIn, Description, Target, TargetSpec};
+
+/// Builds a target from its description, and from the ready-made target that it is `like`.
+pub type BuildTarget =
+    fn(&Description, Option<&BuiltIn>) -> Result<Arc<dyn Target>, ValidationError>;
+
+/// Everything that suites can name.
+pub struct Registry {
+    /// The targets that are written in Rust. The first is the default.
+    pub targets: Vec<Arc<dyn Target>>,
+    /// The targets that are written in YAML.
+    pub ready_made: &'static [BuiltIn],
+    /// Builds the targets that YAML or a Compose file describes.
+    pub build_target: BuildTarget,
+}
+
+/// Returns the initial [`Registry`]. A program submits exactly one with `inventory::submit!`.
+pub struct BuiltIns(pub fn() -> Registry);
+
+inventory::collect!(BuiltIns);
+
+static REGISTRY: LazyLock<RwLock<Registry>> = LazyLock::new(|| {
+    let built_ins = inventory::iter::<BuiltIns>.into_iter().next();
+    RwLock::new(built_ins.expect("the crate `harness` is linked, and submits its built-ins").0())
+});
+
+fn read() -> RwLockReadGuard<'static, Registry> {
+    REGISTRY.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn name_of(target: &dyn Target) -> String {
+    target.describe(&["n1".to_owned()]).name
+}
+
+/// Adds a target. It replaces a ready-made one of its name with a Python or S3 client.
+///
+/// *Panics* if the name is taken otherwise, or if the target has no port.
+pub fn add_target(target: Arc<dyn Target>) {
+    let info = target.describe(&["n1".to_owned()]);
+    let name = &info.name;
+    let replaces = built_in(name).is_some_and(|it| {
+        matches!(it.description().client, Some(Protocol::Command(_) | Protocol::S3))
+    });
+    assert!(replaces || !target_names().contains(name), "there is a target `{name}` already");
+    assert!(!info.ports.is_empty(), "the target `{name}` must have a port for clients");
+    REGISTRY.write().unwrap_or_else(PoisonError::into_inner).targets.push(target);
+}
+
+fn rust_targets() -> Vec<Arc<dyn Target>> {
+    read().targets.clone()
+}
+
+fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
+    rust_targets().into_iter().find(|it| name_of(&**it) == name)
+}
+
+/// Returns all targets that are written in YAML.
+pub(crate) fn ready_made() -> &'static [BuiltIn] {
+    read().ready_made
+}
+
+/// Returns the YAML target of this name, unless a registered target replaces it.
+pub(crate) fn built_in(name: &str) -> Option<&'static BuiltIn> {
+    ready_made().iter().find(|it| it.name == name && rust_target(name).is_none())
+}
+
+/// Returns the names of all targets.
+pub(crate) fn target_names() -> Vec<String> {
+    let in_rust = rust_targets().into_iter().map(|it| name_of(&*it));
+    in_rust.chain(ready_made().iter().map(|it| it.name.to_owned())).unique().collect()
+}
+
+/// Returns the target that a suite selects.
+pub(crate) fn resolve_target(
+    spec: Option<&TargetSpec>,
+) -> Result<Arc<dyn Target>, ValidationError> {
+    let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
+    let (own, build) = (spec.description(), read().build_target);
+    let Some(name) = own.like.as_ref().filter(|_| own.compose.is_none()) else {
+        return build(&own, None);
+    };
+    if let Some(base) = built_in(name) {
+        return build(&own, Some(base));
+    }
+    let Some(target) = rust_target(name) else {
+        let message =
+            format!("there is no target `{name}`; there are {}", target_names().join(", "));
+        return Err(match spec {
+            TargetSpec::Described(_) => {
+                ValidationError::at(steps!["cluster", "target", "like"], message)
+            }
+            TargetSpec::Named(_) => ValidationError::at(steps!["cluster", "target"], message),
+        });
+    };
+    let Description { program, build, actions, fail_on_log, .. } = own.clone();
+    if own != (Description { program, build, fail_on_log, actions, ..Description::like(name) }) {
+        let message = format!(
+            "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
+        );
+        return Err(ValidationError::at(steps!["cluster", "target"], message));
+    }
+    Ok(target)
+}

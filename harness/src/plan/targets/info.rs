@@ -1,0 +1,111 @@
+//! The facts about a target.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use anyhow::Result;
+use sandbox::network::fabric::Interface;
+use workloads::{Driver, Protocol};
+
+use super::{Capability, DEFAULT_PORT, IsolatedRead, MarkSource, NodeContext, NodeGroup, Quorums};
+
+/// What [`Target::describe`](super::Target::describe) returns. Start from [`TargetInfo::new`], and set fields.
+#[derive(Clone)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct TargetInfo {
+    /// The name in suites and reports.
+    pub name: String,
+    /// Opens clients.
+    pub driver: Arc<dyn Driver>,
+    /// The built-in client behind `driver`, if any. Benchmarks need one.
+    pub protocol: Option<Protocol>,
+    /// What the clients need besides an address.
+    pub environment: Option<Arc<dyn ClientEnvironment>>,
+    /// The ports on which a node listens, the client port first.
+    pub ports: Vec<u16>,
+    /// The client port under `schism up`, if stock tools expect another one.
+    pub interactive_port: Option<u16>,
+    /// The roles of all nodes, in the order in which they start. Empty: the nodes are one unnamed group.
+    pub groups: Vec<NodeGroup>,
+    /// The capabilities that no trait implies. The default is [`Capability::ReplicaReads`].
+    pub capabilities: Vec<Capability>,
+    /// Admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
+    /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
+    pub actions: BTreeMap<String, Vec<String>>,
+    /// The coverage marks to look for in logs and metrics, by name.
+    pub marks: BTreeMap<String, MarkSource>,
+    /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
+    /// replaces the first word of the command, unless [`Launch::program`](super::Launch::program) is set.
+    pub uses_program: bool,
+    /// Whether `launch` uses [`NodeContext::program`]. Otherwise an upgrade replaces the first word of the command.
+    pub relaunches: bool,
+    /// Whether the server runs in its own namespaces, where clock and disk faults reach it from outside. Otherwise
+    /// it must accept the options `--clock` and `--disk-faults`, and dial its peers at [`Peer::link`](super::Peer).
+    pub needs_sandbox: bool,
+    /// Whether a node exits with code 254 or 255 on a data directory that it must not use.
+    pub refuses_foreign_data: bool,
+    /// Whether [`Status::catching_up`](super::Status::catching_up) is always 0.
+    pub is_always_caught_up: bool,
+    /// How many nodes hold each key, if the user has said so.
+    pub declared_replicas: Option<usize>,
+    /// How a node's own copy is read. `None`: local reads need no partition.
+    pub isolated_reads: Option<IsolatedRead>,
+    /// How R and W are set, and what they guarantee.
+    pub quorums: Quorums,
+    /// The network interfaces of the nodes. `None`: they get consecutive addresses.
+    pub interfaces: Option<Vec<Interface>>,
+    /// What no run of this target checks.
+    pub not_checked: Vec<String>,
+    /// If the test begins only after a node has reported `setup_complete`: how to turn that off.
+    pub await_setup_hint: Option<&'static str>,
+    /// How to declare a job.
+    pub job_hint: &'static str,
+}
+
+impl TargetInfo {
+    /// Returns the facts about a target whose nodes are all alike, and serve clients on port 7000.
+    pub fn new(name: &str, driver: Arc<dyn Driver>) -> TargetInfo {
+        TargetInfo {
+            name: name.to_owned(),
+            driver,
+            protocol: None,
+            environment: None,
+            ports: vec![DEFAULT_PORT],
+            interactive_port: None,
+            groups: Vec::new(),
+            capabilities: vec![Capability::ReplicaReads],
+            actions: BTreeMap::new(),
+            marks: BTreeMap::new(),
+            uses_program: true,
+            relaunches: false,
+            needs_sandbox: true,
+            refuses_foreign_data: false,
+            is_always_caught_up: false,
+            declared_replicas: None,
+            isolated_reads: None,
+            quorums: Quorums::default(),
+            interfaces: None,
+            not_checked: Vec::new(),
+            await_setup_hint: None,
+            job_hint: "",
+        }
+    }
+}
+
+/// What a target's clients need on the machine of the harness: packages, files and connection strings.
+pub trait ClientEnvironment: Send + Sync {
+    /// Returns connection strings for stock drivers, by the name of their environment variable. The commands of
+    /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
+
+    /// Returns the driver for a run in which `node` is the first node, if clients need its files.
+    fn driver(&self, _node: &NodeContext) -> Option<Arc<dyn Driver>> {
+        None
+    }
+
+    /// Returns an error if this machine lacks something that a run needs.
+    fn check_prerequisites(&self) -> Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,143 @@
+//! The target that a suite selects, with its facts. It is looked up once, and again only if the suite changes.
+
+use std::fmt;
+use std::ops::Deref;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use anyhow::{Context, Result};
+use itertools::Itertools as _;
+
+use super::inspection::Inspector;
+use super::keyspaces::Keyspaces;
+use super::{Capability, NodeGroup, Replicas, Target, TargetInfo, TargetSpec};
+use crate::plan::registry;
+use crate::plan::suite::{Suite, ValidationError};
+
+/// A target, and what it has said of a cluster. It dereferences to the target.
+pub struct ResolvedTarget {
+    /// The facts. Every group has a port, and there is at least one group.
+    pub info: TargetInfo,
+    target: Arc<dyn Target>,
+}
+
+impl ResolvedTarget {
+    /// Asks `target` about a cluster of `nodes`.
+    pub fn new(target: Arc<dyn Target>, nodes: &[String]) -> ResolvedTarget {
+        let mut info = target.describe(nodes);
+        if info.groups.is_empty() {
+            info.groups.push(NodeGroup::new("", nodes));
+        }
+        for group in &mut info.groups {
+            group.port.get_or_insert_with(|| info.ports[0]);
+            group.serves_clients &= group.receives_faults();
+        }
+        ResolvedTarget { info, target }
+    }
+
+    /// Whether the target has `capability`.
+    pub fn supports(&self, capability: Capability) -> bool {
+        match capability {
+            Capability::Leader => self.leader().is_some(),
+            Capability::Membership => self.membership().is_some(),
+            Capability::Repair => self.replicas().and_then(Replicas::repairer).is_some(),
+            Capability::Inspection => self.inspector().is_some(),
+            Capability::Placement => self.keyspaces().is_some(),
+            Capability::FileOperations => self.info.needs_sandbox,
+            listed => self.info.capabilities.contains(&listed),
+        }
+    }
+
+    pub(crate) fn inspector(&self) -> Option<&dyn Inspector> {
+        self.replicas()?.inspector()
+    }
+
+    pub(crate) fn keyspaces(&self) -> Option<&dyn Keyspaces> {
+        self.replicas()?.keyspaces()
+    }
+
+    /// Returns [`ResolvedTarget::keyspaces`] for a fault or key that was checked to need them.
+    pub(crate) fn require_keyspaces(&self) -> Result<&dyn Keyspaces> {
+        self.keyspaces().context("the target has no keyspaces")
+    }
+
+    /// Returns how many nodes hold each key of `keyspace`, or 0 if only the nodes know.
+    pub(crate) fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
+        self.replicas().map_or(suite.cluster.nodes, |it| it.count(suite, keyspace))
+    }
+
+    /// Returns an error if this machine lacks something that a run needs.
+    pub(crate) fn check_prerequisites(&self) -> Result<()> {
+        self.info.environment.as_ref().map_or(Ok(()), |it| it.check_prerequisites())
+    }
+
+    /// Returns why `restart` cannot give `nodes` another program.
+    pub(crate) fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
+        let groups =
+            self.info.groups.iter().filter(|it| nodes.iter().any(|node| it.contains(node)));
+        if !groups.clone().all(|it| it.uses_program) {
+            return Err("needs a target that has a `program`, and starts it as `{{program}}`");
+        }
+        if !groups.map(|it| &it.program).all_equal() {
+            return Err("would replace different programs; select one role with `nodes`");
+        }
+        Ok(())
+    }
+}
+
+impl Deref for ResolvedTarget {
+    type Target = dyn Target;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.target
+    }
+}
+
+/// Remembers the target of a cluster. All values are equal, because it follows from the cluster's other fields.
+#[derive(Default)]
+pub struct TargetCache(Mutex<Option<Arc<CacheEntry>>>);
+
+struct CacheEntry {
+    spec: Option<TargetSpec>,
+    nodes: Vec<String>,
+    target: Arc<ResolvedTarget>,
+}
+
+impl TargetCache {
+    /// Returns the target that `spec` selects, for a cluster of `nodes`.
+    pub(crate) fn resolve(
+        &self,
+        spec: Option<&TargetSpec>,
+        nodes: Vec<String>,
+    ) -> Result<Arc<ResolvedTarget>, ValidationError> {
+        if let Some(last) = self.entry().filter(|it| it.spec.as_ref() == spec && it.nodes == nodes)
+        {
+            return Ok(Arc::clone(&last.target));
+        }
+        let target = Arc::new(ResolvedTarget::new(registry::resolve_target(spec)?, &nodes));
+        let entry = CacheEntry { spec: spec.cloned(), nodes, target: Arc::clone(&target) };
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(entry));
+        Ok(target)
+    }
+
+    fn entry(&self) -> Option<Arc<CacheEntry>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Clone for TargetCache {
+    fn clone(&self) -> TargetCache {
+        TargetCache(Mutex::new(self.entry()))
+    }
+}
+
+impl PartialEq for TargetCache {
+    fn eq(&self, _: &TargetCache) -> bool {
+        true
+    }
+}
+
+impl fmt::Debug for TargetCache {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}

@@ -1,0 +1,53 @@
+//! Fills the registry with the built-in targets and faults, and lets users of the library add their own.
+
+use std::sync::Arc;
+
+use crate::plan::registry::{self, BuiltIns, Registry};
+use crate::plan::targets::Target;
+use crate::targets::{self, bundled};
+
+inventory::submit!(BuiltIns(built_ins));
+
+fn built_ins() -> Registry {
+    Registry {
+        targets: vec![Arc::new(bundled::Bundled)],
+        ready_made: targets::READY_MADE,
+        build_target: targets::build,
+    }
+}
+
+/// Lets the suites of this process name `target` in `cluster.target`.
+///
+/// It replaces a built-in target of that name with a Python or S3 client, such as `mysql` or `minio`.
+///
+/// *Panics* if the name is taken otherwise, or if the target has no port.
+///
+/// ```
+/// use std::sync::Arc;
+///
+/// use harness::api::{Launch, NodeContext, Plan, Protocol, Target, TargetInfo, register_target};
+///
+/// struct Valkey;
+///
+/// impl Target for Valkey {
+///     fn describe(&self, _nodes: &[String]) -> TargetInfo {
+///         TargetInfo::new("valkey", Arc::new(Protocol::Redis))
+///     }
+///
+///     fn launch(&self, _: &Plan, node: &NodeContext) -> anyhow::Result<Launch> {
+///         let (port, data) = (node.address.port().to_string(), node.data.display().to_string());
+///         Ok(Launch::new(["valkey-server", "--protected-mode", "no", "--port", &port, "--dir", &data]))
+///     }
+/// }
+///
+/// register_target(Valkey);
+/// let suite = "
+///     suite: valkey
+///     cluster: { nodes: 1, target: valkey }
+///     workloads: [{ workload: { register: {} }, clients: 2 }]
+///     phases: { warm-up: 1s, faults: 0s, recovery: 0s, quiesce: 5s }";
+/// assert!(harness::api::Suite::parse("valkey.yaml", suite).is_ok());
+/// ```
+pub fn register_target(target: impl Target + 'static) {
+    registry::add_target(Arc::new(target));
+}
