@@ -2,17 +2,59 @@
 
 use std::sync::Arc;
 
+use crate::faults;
+use crate::plan::fault::FaultKind;
 use crate::plan::registry::{self, BuiltIns, Registry};
 use crate::plan::targets::Target;
+use crate::run::nemesis::fault::{SCENARIO, kind};
 use crate::targets::{self, bundled};
 
 inventory::submit!(BuiltIns(built_ins));
+
+/// The seeds of explorations depend on this order.
+static FAULTS: &[FaultKind] = &[
+    kind::<faults::partition::Partition>(),
+    kind::<faults::impair::Impair>(),
+    kind::<faults::clock::Clock>(),
+    kind::<faults::kill::Kill>(),
+    kind::<faults::restart::RollingRestart>(),
+    kind::<faults::pause::Pause>(),
+    kind::<faults::crash_loop::CrashLoop>(),
+    kind::<faults::slow_start::SlowStart>(),
+    kind::<faults::out_of_files::OutOfFiles>(),
+    kind::<faults::power_loss::PowerLoss>(),
+    kind::<faults::crash_at::CrashAt>(),
+    kind::<faults::disk::Disk>(),
+    kind::<faults::corruption::Corruption>(),
+    kind::<faults::wipe::Wipe>(),
+    kind::<faults::swap_disks::SwapDisks>(),
+    kind::<faults::reconfigure::Reconfigure>(),
+    kind::<faults::lose_datacentre::LoseDatacentre>(),
+    kind::<faults::join::Join>(),
+    kind::<faults::leave::Leave>(),
+    kind::<faults::remove::Remove>(),
+    kind::<faults::replace::Replace>(),
+    kind::<faults::reweigh::Reweigh>(),
+    kind::<faults::rollback::Rollback>(),
+    kind::<faults::command::Command>(),
+    kind::<faults::file_corruption::FileCorruption>(),
+    kind::<faults::client_partition::ClientPartition>(),
+    kind::<faults::crash_point::CrashPoint>(),
+    kind::<faults::hold::Hold>(),
+    SCENARIO,
+    kind::<faults::reset::Reset>(),
+    kind::<faults::port_partition::PortPartition>(),
+    kind::<faults::foreign_disk::ForeignDisk>(),
+    kind::<faults::leftover_node::LeftoverNode>(),
+];
 
 fn built_ins() -> Registry {
     Registry {
         targets: vec![Arc::new(bundled::Bundled)],
         ready_made: targets::READY_MADE,
         build_target: targets::build,
+        faults: FAULTS,
+        custom_faults: Vec::new(),
     }
 }
 

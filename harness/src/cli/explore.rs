@@ -148,7 +148,7 @@ fn fault_parser() -> impl TypedValueParser<Value = String> {
 }
 
 fn stored_kind(name: &str) -> String {
-    crate::faults::registry::named(name).map_or(name, |fault| fault.name).to_owned()
+    crate::plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
 }
 
 /// Creates the directory of a new exploration. Returns it with its lock and its state.

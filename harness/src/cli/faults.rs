@@ -5,8 +5,9 @@ use std::sync::LazyLock;
 use clap::Args;
 
 use super::{Failure, say, style};
-use crate::faults::registry::{self, Registered};
+use crate::plan::fault::FaultKind;
 use crate::plan::fault::{Entry, Parameter};
+use crate::plan::registry;
 
 /// Width of the column of names.
 const INDENT: usize = 17;
@@ -46,7 +47,7 @@ pub(crate) struct FaultsArguments {
 
 fn catalogue() -> impl Iterator<Item = &'static Entry> {
     static ENTRIES: LazyLock<Vec<Entry>> =
-        LazyLock::new(|| registry::all().map(Registered::entry).collect());
+        LazyLock::new(|| registry::faults().map(FaultKind::entry).collect());
     ENTRIES.iter()
 }
 
@@ -57,7 +58,7 @@ fn name(entry: &Entry) -> &'static str {
 /// Returns what the fault needs of a target, as a sentence.
 fn requirements(entry: &Entry) -> Option<String> {
     let needs: Vec<_> =
-        registry::named(entry.kind)?.requires.iter().map(|it| it.description()).collect();
+        registry::fault(entry.kind)?.info.requires.iter().map(|it| it.description()).collect();
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
 }
 
@@ -89,11 +90,11 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 
 /// Returns a list of all faults with one sentence each, for `schism run --help`.
 pub(crate) fn summary() -> String {
-    let line = |fault: &Registered| {
-        let first = fault.manual.what.split('.').next().unwrap_or_default();
-        style().wrap(&format!("  {:<INDENT$}", fault.name), first)
+    let line = |fault: &FaultKind| {
+        let first = fault.info.about.split('.').next().unwrap_or_default();
+        style().wrap(&format!("  {:<INDENT$}", fault.info.name), first)
     };
-    let lines: String = registry::all().map(line).collect();
+    let lines: String = registry::faults().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 

@@ -12,7 +12,6 @@ use results::shell_word;
 use super::{Failure, compose, print_error, say};
 use crate::plan::registry::built_in;
 
-
 macro_rules! template {
     ($name:literal) => {
         include_str!(concat!("../../templates/init/", $name))

@@ -111,9 +111,9 @@ fn support_table() -> String {
             workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));
     }
-    for fault in faults::registry::all() {
-        rows.push(row(format!("fault `{}`", fault.name), &|target| {
-            fault.requires.iter().all(|it| target.supports(*it))
+    for fault in crate::plan::registry::faults() {
+        rows.push(row(format!("fault `{}`", fault.info.name), &|target| {
+            fault.info.requires.iter().all(|it| target.supports(*it))
         }));
     }
     rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));

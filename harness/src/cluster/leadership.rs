@@ -11,7 +11,7 @@ use workloads::Leadership;
 use super::Cluster;
 use crate::cluster::probe::Probe;
 use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::fault::Tag;
 use crate::plan::targets::Capability;
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.

@@ -41,42 +41,49 @@ pub struct ClientPartitionAct {
 
 affects!(ClientPartitionAct.nodes);
 
-pub(super) struct ClientPartition;
+pub(crate) struct ClientPartition;
 
 impl Fault for ClientPartition {
     type Options = ClientPartitionSpec;
     type Act = ClientPartitionAct;
+    type Nemesis = Partition;
 
-    const MANUAL: Manual = Manual {
-        kind: "client-partition",
-        what: "Packets between all clients and some nodes are dropped, while the nodes still reach \
+    const INFO: FaultInfo = FaultInfo {
+        name: "client-partition",
+        about: "Packets between all clients and some nodes are dropped, while the nodes still reach \
             each other. The harness counts as a client, so a failover or a fault of the leader may \
             have to wait. Needs network namespaces.",
         evidence: "packets dropped, by directed link",
         example: "client-partition: { drop: replies, every: 3s, lasting: 1s }",
+        tags: &[Tag::NeedsOneMachine, Tag::NeedsNamespaces, Tag::BlocksClients],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::NeedsOneMachine, Tag::NeedsNamespaces, Tag::BlocksClients];
 
-    fn draw(spec: &ClientPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let act = |nodes| Act::ClientPartition(ClientPartitionAct { nodes, drop: spec.drop });
+    fn draw(
+        spec: &ClientPartitionSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
         // Like any partition, it may affect nodes that other faults hold.
         let nodes =
             if spec.nodes.is_empty() { scene.suite.client_nodes() } else { spec.nodes.clone() };
         ProcessSpec { nodes, ..spec.process() }.draw_group(&scene.unreserved(), rng, act)
     }
 
-    fn describe(act: &ClientPartitionAct) -> String {
+    fn describe_act(act: &ClientPartitionAct) -> ActInfo {
         let nodes = act.nodes.join(" ");
-        match act.drop {
+        let summary = match act.drop {
             Direction::Both => format!("{CLIENTS} | {nodes}"),
             Direction::Requests => format!("requests to {nodes}"),
             Direction::Replies => format!("replies from {nodes}"),
-        }
+        };
+        ActInfo::new(act, summary)
     }
 
-    fn action(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> impl Executable {
+    fn nemesis(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> Partition {
         let clients = [CLIENTS.to_owned()];
-        Partition::action(match drop {
+        Partition::nemesis(match drop {
             Direction::Both => Grudge::halves(&clients, &nodes),
             Direction::Requests => Grudge::one_way(&clients, &nodes),
             Direction::Replies => Grudge::one_way(&nodes, &clients),

@@ -41,7 +41,7 @@ pub struct WrongClock {
 affects!(WrongClock.node);
 
 /// A wrong clock.
-pub(super) struct Clock {
+pub(crate) struct Clock {
     wrong: WrongClock,
     /// `None`: the skew was not applied.
     slot: Option<SkewSlot>,
@@ -55,23 +55,25 @@ pub(super) struct Clock {
 impl Fault for Clock {
     type Options = ClockSpec;
     type Act = WrongClock;
+    type Nemesis = Clock;
 
-    const MANUAL: Manual = Manual {
-        kind: "clock",
-        what: "Clock skew: a node's wall clock is offset, jumps, drifts or strobes. Monotonic \
+    const INFO: FaultInfo = FaultInfo {
+        name: "clock",
+        about: "Clock skew: a node's wall clock is offset, jumps, drifts or strobes. Monotonic \
             time, the clocks of other nodes and the machine's clock are unaffected. The skews of \
             overlapping faults add up, at most 16 on a node. They overlap only through a scenario or \
             `schism ctl`, because other entries choose a node whose clock is right.",
         evidence: "the time that the node reports, at the beginning and at the end, without the \
             skews of other faults; for an external target, how many times its server read this skew",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
+        tags: &[Tag::SkewsClock],
+        offers: &[(
+            "clock skew",
+            4,
+            "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
+        )],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::SkewsClock];
-    const OFFERS: &[Offer] = &[(
-        "clock skew",
-        4,
-        "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
-    )];
 
     fn validate(spec: &ClockSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
@@ -93,28 +95,28 @@ impl Fault for Clock {
     }
 
     /// Skips nodes whose clock is already wrong.
-    fn draw(spec: &ClockSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &ClockSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let all = scene.suite.node_names();
         let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
         let is_skewed = |node: &String| {
             scene.planned.iter().filter(|other| scene.meets(other)).any(|other| {
                 let may_be_any = scene.follows_leader || other.leader.is_some();
-                matches!(&other.act, Act::Clock(clock) if may_be_any || clock.node == *node)
+                other.act.data::<Clock>().is_some_and(|clock| may_be_any || clock.node == *node)
             })
         };
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.of(candidates.len());
         let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
-        let act = |node| scene.whole(Act::Clock(WrongClock { node, skew: skew.clone() }));
+        let act = |node| scene.whole(WrongClock { node, skew: skew.clone() });
         let acts: Vec<_> = free.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }
 
-    fn describe(act: &WrongClock) -> String {
-        format!("{}: {}", act.node, act.skew)
+    fn describe_act(act: &WrongClock) -> ActInfo {
+        ActInfo::new(act, format!("{}: {}", act.node, act.skew))
     }
 
-    fn action(wrong: WrongClock) -> impl Executable {
+    fn nemesis(wrong: WrongClock) -> Clock {
         Clock { wrong, slot: None, reading: None, is_counted: false, start: Instant::now() }
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::prelude::*;
 use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::targets::NodeContext;
-use crate::targets::templates::Templates;
+use crate::plan::targets::templates::Templates;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// A command may fail because it made its node exit. The exit then follows within this time.
@@ -92,7 +92,7 @@ impl CommandAct {
 /// The output or error of a command, by node.
 type Outcomes = Vec<(String, Result<String>)>;
 
-pub(super) struct Command {
+pub(crate) struct Command {
     act: CommandAct,
     stage: Stage,
     is_ending: bool,
@@ -117,16 +117,18 @@ enum Stage {
 impl Fault for Command {
     type Options = CommandSpec;
     type Act = CommandAct;
+    type Nemesis = Command;
 
-    const MANUAL: Manual = Manual {
-        kind: "command",
-        what: "An operator's command runs for each chosen node: a compaction, a step-down, a \
+    const INFO: FaultInfo = FaultInfo {
+        name: "command",
+        about: "An operator's command runs for each chosen node: a compaction, a step-down, a \
             failpoint. It runs on the node's machine, outside its sandbox, with the variables of \
             target templates. Faults that are listed later may hit the node meanwhile.",
         evidence: "the exit status and output of each command, or that its node was killed while it ran",
         example: "command: { run: [./compact, \"{{ip}}:{{port}}\"], every: 3s, lasting: 1s }",
+        tags: &[Tag::RunsInBackground],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::RunsInBackground];
 
     fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
@@ -155,18 +157,25 @@ impl Fault for Command {
         Ok(())
     }
 
-    fn draw(spec: &CommandSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &CommandSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let mut commands = spec.commands(scene.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
-        spec.process().draw_group(scene, rng, |nodes| Act::Command(spec.act(run, nodes)))
+        spec.process().draw_group(scene, rng, |nodes| spec.act(run, nodes))
     }
 
-    fn describe(act: &CommandAct) -> String {
-        format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " "))
+    fn describe_act(act: &CommandAct) -> ActInfo {
+        ActInfo::new(
+            act,
+            format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " ")),
+        )
     }
 
-    fn action(act: CommandAct) -> impl Executable {
+    fn nemesis(act: CommandAct) -> Command {
         let (task, applied, exits) = Default::default();
         Command { act, stage: Stage::Over, is_ending: false, task, applied, ran_at: None, exits }
     }

@@ -49,7 +49,7 @@ fn is_usual(mode: &Decay) -> bool {
 affects!(CorruptionAct.node);
 
 /// A disk that is damaged, and later replaced.
-pub(super) struct Corruption {
+pub(crate) struct Corruption {
     rot: CorruptionAct,
     owns_kill: bool,
     /// Whether there was anything to damage.
@@ -59,34 +59,37 @@ pub(super) struct Corruption {
 impl Fault for Corruption {
     type Options = CorruptionSpec;
     type Act = CorruptionAct;
+    type Nemesis = Corruption;
 
-    const MANUAL: Manual = Manual {
-        kind: "corruption",
-        what: "A data file is corrupted while its node is down, by a bit flip or truncation. \
+    const INFO: FaultInfo = FaultInfo {
+        name: "corruption",
+        about: "A data file is corrupted while its node is down, by a bit flip or truncation. \
             The node is restarted, and may refuse to start. When the fault ends its disk is \
             replaced, as after a wipe.",
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
+        selects: Selects::ONE_DISK,
+        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles],
+        offers: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles];
-    const OFFERS: &[Offer] =
-        &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")];
 
     /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
     fn validate(_: &CorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &CorruptionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &CorruptionSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let victims = spec.process().victims(scene, rng).into_iter();
-        let rot = |node| {
-            Act::Corruption(CorruptionAct { node, files: spec.files.clone(), mode: spec.mode })
-        };
+        let rot = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
         victims.map(|node| scene.whole(rot(node))).collect()
     }
 
-    fn action(rot: CorruptionAct) -> impl Executable {
+    fn nemesis(rot: CorruptionAct) -> Corruption {
         Corruption { rot, owns_kill: false, is_damaged: false }
     }
 }

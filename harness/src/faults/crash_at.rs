@@ -58,7 +58,7 @@ impl std::fmt::Display for Crash {
 affects!(Crash.node);
 
 /// A node that is ordered to end at a point.
-pub(super) struct CrashAt {
+pub(crate) struct CrashAt {
     what: Crash,
     /// Number of such ends that the node's disk had counted before.
     before: u64,
@@ -71,28 +71,30 @@ pub(super) struct CrashAt {
 impl Fault for CrashAt {
     type Options = CrashSpec;
     type Act = Crash;
+    type Nemesis = CrashAt;
 
-    const MANUAL: Manual = Manual {
-        kind: "crash-at",
-        what: "A node crashes at a given point, such as before an fsync, and is restarted with \
+    const INFO: FaultInfo = FaultInfo {
+        name: "crash-at",
+        about: "A node crashes at a given point, such as before an fsync, and is restarted with \
             its data when the fault ends.",
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
+        requires: &[crate::targets::bundled::CRASH_POINTS],
+        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        offers: &[
+            (
+                "crash in the log",
+                2,
+                "points: [log-torn, log-written, log-synced], every: 600ms, lasting: 300ms",
+            ),
+            (
+                "crash in a flush or merge",
+                2,
+                "points: [table-synced, manifest-synced, manifest-renamed, log-removed], power-loss: true, every: 500ms, lasting: 600ms",
+            ),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[crate::targets::bundled::CRASH_POINTS];
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
-    const OFFERS: &[Offer] = &[
-        (
-            "crash in the log",
-            2,
-            "points: [log-torn, log-written, log-synced], every: 600ms, lasting: 300ms",
-        ),
-        (
-            "crash in a flush or merge",
-            2,
-            "points: [table-synced, manifest-synced, manifest-renamed, log-removed], power-loss: true, every: 500ms, lasting: 600ms",
-        ),
-    ];
 
     fn validate(spec: &CrashSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let points = [at, &["points".into()]].concat();
@@ -109,21 +111,21 @@ impl Fault for CrashAt {
         Ok(())
     }
 
-    fn draw(spec: &CrashSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &CrashSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let power_loss = spec.power_loss;
         let victims = spec.process().victims(scene, rng).into_iter();
         let crash = |node| {
             let point = *spec.points.choose(rng)?;
-            Some(scene.whole(Act::CrashAt(Crash { node, point, power_loss })))
+            Some(scene.whole(Crash { node, point, power_loss }))
         };
         victims.filter_map(crash).collect()
     }
 
-    fn describe(act: &Crash) -> String {
-        act.to_string()
+    fn describe_act(act: &Crash) -> ActInfo {
+        ActInfo::new(act, act.to_string())
     }
 
-    fn action(what: Crash) -> impl Executable {
+    fn nemesis(what: Crash) -> CrashAt {
         CrashAt { what, before: 0, stops: false, exit: None }
     }
 }

@@ -12,7 +12,7 @@ use super::prelude::*;
 /// its mean.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
-pub(super) struct CrashLoop {
+pub(crate) struct CrashLoop {
     node: Vec<String>,
     kills: u64,
     /// Polls since the last kill, which come about every 50 ms.
@@ -22,16 +22,18 @@ pub(super) struct CrashLoop {
 impl Fault for CrashLoop {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = CrashLoop;
 
-    const MANUAL: Manual = Manual {
-        kind: "crash-loop",
-        what: "A node is killed and restarted again and again. It lives for 50, 100, 50, 200, 50, 100, \
+    const INFO: FaultInfo = FaultInfo {
+        name: "crash-loop",
+        about: "A node is killed and restarted again and again. It lives for 50, 100, 50, 200, 50, 100, \
             50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
+        tags: &[Tag::HoldsNodes],
+        offers: &[("kills while starting", 1, "every: 1s, lasting: 600ms")],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
-    const OFFERS: &[Offer] = &[("kills while starting", 1, "every: 1s, lasting: 600ms")];
 
     fn validate(spec: &ProcessSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if spec.lasting < LASTING_MIN {
@@ -42,11 +44,15 @@ impl Fault for CrashLoop {
         Ok(())
     }
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::CrashLoop)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> CrashLoop {
         CrashLoop { node: vec![node], kills: 0, polls: 0 }
     }
 }

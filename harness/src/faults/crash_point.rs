@@ -19,7 +19,7 @@ use super::prelude::*;
 use crate::cluster::tasks::JoinSet;
 use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
 use crate::plan::suite::DURATION_MAX;
-use crate::targets::templates::Templates;
+use crate::plan::targets::templates::Templates;
 
 /// A process cannot end while one of its operations is held, and a kill must show its effect soon.
 const HOLD_MAX: Duration = Duration::from_secs(3);
@@ -132,7 +132,7 @@ impl CrashPointAct {
     }
 }
 
-pub(super) struct CrashPoint {
+pub(crate) struct CrashPoint {
     act: CrashPointAct,
     /// The task of `run`, until it has ended. Dropping it kills the command.
     command: JoinSet<Result<String>>,
@@ -142,26 +142,32 @@ pub(super) struct CrashPoint {
 impl Fault for CrashPoint {
     type Options = CrashPointSpec;
     type Act = CrashPointAct;
+    type Nemesis = CrashPoint;
 
-    const MANUAL: Manual = Manual {
-        kind: "crash-point",
-        what: "An external server crashes just before a chosen file operation, and is restarted when \
+    const INFO: FaultInfo = FaultInfo {
+        name: "crash-point",
+        about: "An external server crashes just before a chosen file operation, and is restarted when \
             the fault ends. `schism crash-points` enumerates these points.",
         evidence: "the operation and its file, the wait status, and what a power loss discarded",
         example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
+        requires: &[Capability::FileOperations],
+        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        offers: &[
+            ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
+            (
+                "kill at a held write",
+                2,
+                "operations: [write], hold: 30ms, every: 1s, lasting: 700ms",
+            ),
+            (
+                "power loss at a held fsync",
+                2,
+                "operations: [fsync], hold: 30ms, by: power-loss, every: 1s, lasting: 700ms",
+            ),
+            ("kill during recovery", 1, "recovery: true, every: 1s, lasting: 1500ms"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::FileOperations];
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
-    const OFFERS: &[Offer] = &[
-        ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
-        ("kill at a held write", 2, "operations: [write], hold: 30ms, every: 1s, lasting: 700ms"),
-        (
-            "power loss at a held fsync",
-            2,
-            "operations: [fsync], hold: 30ms, by: power-loss, every: 1s, lasting: 700ms",
-        ),
-        ("kill during recovery", 1, "recovery: true, every: 1s, lasting: 1500ms"),
-    ];
 
     fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
@@ -195,29 +201,35 @@ impl Fault for CrashPoint {
         command.map(drop).or_else(|mistake| refuse("run", &mistake.message))
     }
 
-    fn draw(spec: &CrashPointSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &CrashPointSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         // Favours early operations, because later ones may never come.
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
         let nodes = spec.process().victims(scene, rng).into_iter();
-        nodes.map(|node| scene.whole(Act::CrashPoint(spec.act(node, nth)))).collect()
+        nodes.map(|node| scene.whole(spec.act(node, nth))).collect()
     }
 
-    fn records_disk(act: &CrashPointAct) -> bool {
-        act.state.is_some()
+    fn describe_act(act: &CrashPointAct) -> ActInfo {
+        ActInfo { records_disk: act.state.is_some(), ..ActInfo::new(act, act.summary()) }
     }
 
-    fn describe(act: &CrashPointAct) -> String {
-        let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = act;
+    fn nemesis(act: CrashPointAct) -> CrashPoint {
+        CrashPoint { act, command: JoinSet::default(), has_killed: false }
+    }
+}
+
+impl CrashPointAct {
+    fn summary(&self) -> String {
+        let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = self;
         let Some(nth) = nth else { return format!("{node}: {by} at the end") };
         let operation = shape.clone().unwrap_or_else(|| pattern.to_string());
-        let when = if act.recovery { " after a restart" } else { "" };
-        let rare = if act.before.prefers_rare { "rare " } else { "" };
+        let when = if self.recovery { " after a restart" } else { "" };
+        let rare = if self.before.prefers_rare { "rare " } else { "" };
         format!("{node}: {by} before {rare}{operation} #{nth}{when}")
-    }
-
-    fn action(act: CrashPointAct) -> impl Executable {
-        CrashPoint { act, command: JoinSet::default(), has_killed: false }
     }
 }
 

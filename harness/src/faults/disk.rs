@@ -90,7 +90,7 @@ impl std::fmt::Display for BadDisk {
 affects!(BadDisk.node);
 
 /// A faulty disk.
-pub(super) struct Disk {
+pub(crate) struct Disk {
     what: BadDisk,
     /// Failures and slow fsyncs counted before the fault began.
     before: [u64; 2],
@@ -99,27 +99,29 @@ pub(super) struct Disk {
 impl Fault for Disk {
     type Options = DiskSpec;
     type Act = BadDisk;
+    type Nemesis = Disk;
 
-    const MANUAL: Manual = Manual {
-        kind: "disk",
-        what: "A running node's disk returns errors, fills up or slows down. A node that saw a \
+    const INFO: FaultInfo = FaultInfo {
+        name: "disk",
+        about: "A running node's disk returns errors, fills up or slows down. A node that saw a \
             failed write or fsync is killed when the fault ends, and restarted with only its \
             synced data.",
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
+        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        offers: &[
+            ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
+            (
+                "slow disk and power loss",
+                3,
+                "error: { slow-syncs: 30ms }, power-loss: true, every: 400ms, lasting: 900ms",
+            ),
+            ("failing fsyncs", 1, "error: { failing-syncs: 0.5 }, every: 900ms, lasting: 400ms"),
+            ("failing writes", 1, "error: { failing-writes: 0.2 }, every: 900ms, lasting: 400ms"),
+            ("full disk", 1, "error: full, every: 900ms, lasting: 400ms"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::InterceptsDisk];
-    const OFFERS: &[Offer] = &[
-        ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
-        (
-            "slow disk and power loss",
-            3,
-            "error: { slow-syncs: 30ms }, power-loss: true, every: 400ms, lasting: 900ms",
-        ),
-        ("failing fsyncs", 1, "error: { failing-syncs: 0.5 }, every: 900ms, lasting: 400ms"),
-        ("failing writes", 1, "error: { failing-writes: 0.2 }, every: 900ms, lasting: 400ms"),
-        ("full disk", 1, "error: full, every: 900ms, lasting: 400ms"),
-    ];
 
     fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let error = [at, &["error".into()]].concat();
@@ -137,17 +139,17 @@ impl Fault for Disk {
         Ok(())
     }
 
-    fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let DiskSpec { error, power_loss, .. } = *spec;
         let victims = spec.process().victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(Act::Disk(BadDisk { node, error, power_loss }))).collect()
+        victims.map(|node| scene.whole(BadDisk { node, error, power_loss })).collect()
     }
 
-    fn describe(act: &BadDisk) -> String {
-        act.to_string()
+    fn describe_act(act: &BadDisk) -> ActInfo {
+        ActInfo::new(act, act.to_string())
     }
 
-    fn action(what: BadDisk) -> impl Executable {
+    fn nemesis(what: BadDisk) -> Disk {
         Disk { what, before: [0; 2] }
     }
 }

@@ -50,7 +50,7 @@ impl FileCorruptionSpec {
     }
 }
 
-pub(super) struct FileCorruption {
+pub(crate) struct FileCorruption {
     act: FileCorruptionAct,
     /// Whether the node was killed, or its files were copied.
     has_begun: bool,
@@ -61,35 +61,33 @@ pub(super) struct FileCorruption {
 impl Fault for FileCorruption {
     type Options = FileCorruptionSpec;
     type Act = FileCorruptionAct;
+    type Nemesis = FileCorruption;
 
-    const MANUAL: Manual = Manual {
-        kind: "file-corruption",
-        what: "A node is killed, and restarted with one corrupted file, which it keeps. If it exits \
+    const INFO: FaultInfo = FaultInfo {
+        name: "file-corruption",
+        about: "A node is killed, and restarted with one corrupted file, which it keeps. If it exits \
             at any later time, that is not a crash, and it gets an empty directory. A single node \
             gets its intact files back, unless it has served a request since. The suite may \
             not have other faults that lose disks or change members.",
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
+        selects: Selects::ONE_DISK,
+        nodes_help: "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.",
+        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const NODES: &str = "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.";
-    const TAGS: &[Tag] =
-        &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption];
 
     fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
-            if let Ok(BoundSpec {
-                spec: FaultSpec::FileCorruption(other),
-                follows_leader,
-                role,
-                ..
-            }) = BoundSpec::new(fault, suite, None, at)
+            if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
+                BoundSpec::new(fault, suite, None, at)
+                && let Some(other) = spec.options::<Self>()
             {
                 if !follows_leader {
                     corrupted.extend(other.candidates(suite).nodes);
                 } else if other.every.is_none() {
-                    unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes));
+                    unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
                 } else {
                     return Err(ValidationError::at(
                         at,
@@ -135,14 +133,12 @@ impl Fault for FileCorruption {
         Ok(())
     }
 
-    fn draw(spec: &FileCorruptionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let act = |node| {
-            Act::FileCorruption(FileCorruptionAct {
-                node,
-                files: spec.files.clone(),
-                mode: spec.mode,
-            })
-        };
+    fn draw(
+        spec: &FileCorruptionSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
         spec.candidates(scene.suite)
             .victims(scene, rng)
             .into_iter()
@@ -150,15 +146,15 @@ impl Fault for FileCorruption {
             .collect()
     }
 
-    fn draws_around_leader(_: &FileCorruptionSpec) -> bool {
-        false
+    fn describe_options(_: &FileCorruptionSpec) -> OptionsInfo {
+        OptionsInfo {
+            selects_leader_alone: true,
+            affects_any: Some(false),
+            ..OptionsInfo::default()
+        }
     }
 
-    fn affects_any(_: &FileCorruptionSpec) -> bool {
-        false
-    }
-
-    fn action(act: FileCorruptionAct) -> impl Executable {
+    fn nemesis(act: FileCorruptionAct) -> FileCorruption {
         FileCorruption { act, has_begun: false, is_recovering: false }
     }
 }
@@ -170,7 +166,7 @@ fn faults_and_steps<'s>(
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
-        let FaultSpec::Scenario(scenario) = fault else {
+        let Some(scenario) = fault.options::<crate::plan::scenario::Scenario>() else {
             faults.push(fault);
             continue;
         };

@@ -10,7 +10,7 @@ use crate::cluster::FirstSteps;
 
 const OUTCOME: &str = "on the foreign directory";
 
-pub(super) struct ForeignDisk {
+pub(crate) struct ForeignDisk {
     node: String,
     is_injected: bool,
 }
@@ -18,31 +18,35 @@ pub(super) struct ForeignDisk {
 impl Fault for ForeignDisk {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = ForeignDisk;
 
-    const MANUAL: Manual = Manual {
-        kind: "foreign-disk",
-        what: "A node is killed, and started on a data directory of another cluster with the same \
+    const INFO: FaultInfo = FaultInfo {
+        name: "foreign-disk",
+        about: "A node is killed, and started on a data directory of another cluster with the same \
             name, in which some of its keys were deleted. It may refuse to run. At the end it is \
             restarted with an empty directory, so this counts as a lost disk.",
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
+        requires: &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement],
+        selects: Selects::ONE_DISK,
+        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] =
-        &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement];
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const TAGS: &[Tag] =
-        &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
 
     fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::ForeignDisk)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> ForeignDisk {
         ForeignDisk { node, is_injected: false }
     }
 }

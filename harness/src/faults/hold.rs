@@ -18,6 +18,7 @@ fault_options! {
         #[serde(default)]
         direction: Direction,
     }
+    selector: peers
 }
 
 /// Held traffic in a plan.
@@ -45,7 +46,7 @@ impl HoldAct {
     }
 }
 
-pub(super) struct Hold {
+pub(crate) struct Hold {
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
     before: HeldPackets,
@@ -54,17 +55,19 @@ pub(super) struct Hold {
 impl Fault for Hold {
     type Options = HoldSpec;
     type Act = HoldAct;
+    type Nemesis = Hold;
 
-    const MANUAL: Manual = Manual {
-        kind: "hold",
-        what: "Packets between a node and its peers are held, and delivered in order when the fault \
+    const INFO: FaultInfo = FaultInfo {
+        name: "hold",
+        about: "Packets between a node and its peers are held, and delivered in order when the fault \
             ends. Unlike after a partition, old messages arrive at once. A link holds up to 10,000 \
             packets, and a partition of the link discards them.",
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
+        tags: &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsOneMachine],
+        offers: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsOneMachine];
-    const OFFERS: &[Offer] = &[("held traffic", 1, "every: 700ms, lasting: 1400ms")];
 
     fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if candidates(spec, suite).is_empty() {
@@ -77,28 +80,24 @@ impl Fault for Hold {
         different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
     }
 
-    fn draw(spec: &HoldSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &HoldSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let nodes = shuffled(&candidates(spec, scene.suite), rng);
         let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
             let peers = peers(spec, scene.suite, node);
-            scene.whole(Act::Hold(HoldAct { node: node.clone(), peers, direction: spec.direction }))
+            scene.whole(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
         acts.collect()
     }
 
-    fn selectors(spec: &mut HoldSpec) -> Vec<(&'static str, &mut Vec<String>)> {
-        vec![("nodes", &mut spec.nodes), ("peers", &mut spec.peers)]
+    fn describe_act(act: &HoldAct) -> ActInfo {
+        ActInfo::new(act, act.held_links().links())
     }
 
-    fn describe(act: &HoldAct) -> String {
-        act.held_links().links()
+    fn describe_options(_: &HoldSpec) -> OptionsInfo {
+        OptionsInfo { is_outage: true, ..OptionsInfo::default() }
     }
 
-    fn is_outage(_: &HoldSpec) -> bool {
-        true
-    }
-
-    fn action(act: HoldAct) -> impl Executable {
+    fn nemesis(act: HoldAct) -> Hold {
         Hold { links: act.held_links(), before: HeldPackets::default() }
     }
 }

@@ -11,7 +11,7 @@ use super::prelude::*;
 use crate::cluster::Carriage;
 use crate::plan::fault::direction::Direction;
 use crate::plan::fault::links::{
-    Impaired, LinkSelection, Shape, describe_links, link_selectors, validate_impairment,
+    Impaired, LinkSelection, Shape, describe_links, validate_impairment,
 };
 use crate::plan::impairment::Impairment;
 use crate::run::nemesis::fault::measure_links;
@@ -41,6 +41,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         pub direction: Direction,
     }
+    selectors: groups
 }
 
 /// Predefined impairments.
@@ -93,10 +94,8 @@ impl ImpairSpec {
     }
 }
 
-affects!(Impaired.links);
-
 /// An impairment of links.
-pub(super) struct Impair {
+pub(crate) struct Impair {
     what: Impaired,
     /// What the links had carried before the fault began.
     before: Carriage,
@@ -105,31 +104,37 @@ pub(super) struct Impair {
 impl Fault for Impair {
     type Options = ImpairSpec;
     type Act = Impaired;
+    type Nemesis = Impair;
 
-    const MANUAL: Manual = Manual {
-        kind: "impair",
-        what: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or \
+    const INFO: FaultInfo = FaultInfo {
+        name: "impair",
+        about: "Packets on some links are delayed, lost, duplicated, reordered, corrupted or \
             rate-limited. The kernel needs no netem. All other links keep their speed, and a delay applies to each direction. \
             Packets are duplicated, reordered and corrupted only in network namespaces; \
             where a machine refuses these, such a run ends with exit code 255.",
         evidence: "packets lost, duplicated, reordered, corrupted and throttled, and their mean delay",
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
+        nodes_help: "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.",
+        tags: &[Tag::NeedsOneMachine],
+        offers: &[
+            (
+                "slow links",
+                3,
+                "links: [isolate, one-way, random, shatter], how: { delay: 20ms, jitter: 15ms }, every: 300ms, lasting: 1500ms",
+            ),
+            (
+                "late replies",
+                1,
+                "links: [isolate, one-way], how: { delay: 250ms, jitter: 100ms }, every: 500ms, lasting: 1400ms",
+            ),
+            (
+                "lost packets",
+                1,
+                "links: [isolate, random], like: flaky, every: 500ms, lasting: 1400ms",
+            ),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const NODES: &str = "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.";
-    const TAGS: &[Tag] = &[Tag::NeedsOneMachine];
-    const OFFERS: &[Offer] = &[
-        (
-            "slow links",
-            3,
-            "links: [isolate, one-way, random, shatter], how: { delay: 20ms, jitter: 15ms }, every: 300ms, lasting: 1500ms",
-        ),
-        (
-            "late replies",
-            1,
-            "links: [isolate, one-way], how: { delay: 250ms, jitter: 100ms }, every: 500ms, lasting: 1400ms",
-        ),
-        ("lost packets", 1, "links: [isolate, random], like: flaky, every: 500ms, lasting: 1400ms"),
-    ];
 
     fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
@@ -157,37 +162,34 @@ impl Fault for Impair {
         Ok(())
     }
 
-    fn draw(spec: &ImpairSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &ImpairSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
         let links = selection.draw(selection.shapes.first().and(Some(shape)), scene, rng);
-        vec![scene.whole(Act::Impair(Impaired { links, how: spec.impairment() }))]
+        vec![scene.whole(Impaired { links, how: spec.impairment() })]
     }
 
-    fn selectors(spec: &mut ImpairSpec) -> Vec<(&'static str, &mut Vec<String>)> {
-        link_selectors(&mut spec.nodes, &mut spec.groups)
+    fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
+        OptionsInfo {
+            selects_leader_alone: !spec.selection().draws_around_leader(),
+            reaches_clients: spec.clients,
+            aim: Aim::Never,
+            ..OptionsInfo::default()
+        }
     }
 
-    fn draws_around_leader(spec: &ImpairSpec) -> bool {
-        spec.selection().draws_around_leader()
+    fn describe_act(act: &Impaired) -> ActInfo {
+        ActInfo {
+            impairment: Some(act.how),
+            ..ActInfo::new(act, format!("{}: {}", describe_links(&act.links), act.how))
+        }
     }
 
-    fn reaches_clients(spec: &ImpairSpec) -> bool {
-        spec.clients
-    }
-
-    /// The links stay random.
-    fn aim(_: &ImpairSpec, _: &mut serde_json::Value, _: impl FnOnce() -> Vec<String>) {}
-
-    fn impairment(act: &Impaired) -> Option<&Impairment> {
-        Some(&act.how)
-    }
-
-    fn describe(act: &Impaired) -> String {
-        format!("{}: {}", describe_links(&act.links), act.how)
-    }
-
-    fn action(what: Impaired) -> impl Executable {
+    fn nemesis(what: Impaired) -> Impair {
         Impair { what, before: Carriage::new() }
     }
 }

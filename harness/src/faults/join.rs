@@ -3,43 +3,49 @@
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
 
-pub(super) struct Join;
+pub(crate) struct Join;
 
 impl Fault for Join {
     type Options = MemberSpec;
     type Act = Vec<String>;
+    type Nemesis = MembershipChange;
 
-    const MANUAL: Manual = Manual {
-        kind: "join",
-        what: "A spare node joins the running cluster with an empty data directory. \
+    const INFO: FaultInfo = FaultInfo {
+        name: "join",
+        about: "A spare node joins the running cluster with an empty data directory. \
             `cluster.spares` sets how many nodes start outside the cluster.",
         evidence: CHANGED,
         example: "join: { at: 2s, lasting: 10s }",
+        requires: &[Capability::Membership],
+        selects: Selects::Spare,
+        nodes_help: CANDIDATES,
+        tags: &[Tag::ChangesMembers],
+        offers: &[("join", 16, "at: 500ms, lasting: 6s")],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership];
-    const SELECTS: Selects = Selects::Spare;
-    const NODES: &str = CANDIDATES;
-    const TAGS: &[Tag] = &[Tag::ChangesMembers];
-    const OFFERS: &[Offer] = &[("join", 16, "at: 500ms, lasting: 6s")];
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)
     }
 
-    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| Act::Join(nodes))
+    fn draw(
+        spec: &MemberSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
     }
 
     fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
         Ok(vec![now.spare(act)?])
     }
 
-    fn describe(act: &Vec<String>) -> String {
-        act.join(" or ")
+    fn describe_act(act: &Vec<String>) -> ActInfo {
+        ActInfo::new(act, act.join(" or "))
     }
 
-    fn action(act: Vec<String>) -> impl Executable {
+    fn nemesis(act: Vec<String>) -> MembershipChange {
         MembershipChange::new(Change::Join { node: act[0].clone(), replaces: None })
     }
 }

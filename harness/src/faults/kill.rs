@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::prelude::*;
 
-pub(super) struct Kill {
+pub(crate) struct Kill {
     nodes: Vec<String>,
     /// The nodes that this fault killed, and must start again. Nodes that another fault ended are
     /// started by that fault.
@@ -17,44 +17,41 @@ pub(super) struct Kill {
 impl Fault for Kill {
     type Options = ProcessSpec;
     type Act = Vec<String>;
+    type Nemesis = Kill;
 
-    const MANUAL: Manual = Manual {
-        kind: "kill",
-        what: "Nodes are killed (SIGKILL), and restarted with their data. Writes without an \
+    const INFO: FaultInfo = FaultInfo {
+        name: "kill",
+        about: "Nodes are killed (SIGKILL), and restarted with their data. Writes without an \
             fsync survive, because the page cache outlives the process.",
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
+        tags: &[Tag::HoldsNodes, Tag::SharesNodes],
+        offers: &[
+            ("kill one", 4, "every: 800ms, lasting: 500ms"),
+            ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
+            ("kill most", 1, "at-once: majority, every: 900ms, lasting: 1s"),
+            ("kill all", 2, "at-once: all, every: 1200ms, lasting: 100ms"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes];
-    const OFFERS: &[Offer] = &[
-        ("kill one", 4, "every: 800ms, lasting: 500ms"),
-        ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
-        ("kill most", 1, "at-once: majority, every: 900ms, lasting: 1s"),
-        ("kill all", 2, "at-once: all, every: 1200ms, lasting: 100ms"),
-    ];
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_group(scene, rng, Act::Kill)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_group(scene, rng, |nodes| nodes)
     }
 
-    fn is_outage(spec: &ProcessSpec) -> bool {
-        spec.at_once != AtOnce::All
-    }
-
-    /// Kills the first node, or a majority that includes it.
-    fn aim(spec: &ProcessSpec, keys: &mut Value, nodes: impl FnOnce() -> Vec<String>) {
-        match spec.at_once {
-            AtOnce::One => keys["nodes"] = json!(nodes()[..1]),
-            AtOnce::Majority => {
-                let nodes = nodes();
-                keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
-                keys["at-once"] = json!(AtOnce::All);
-            }
-            AtOnce::Minority | AtOnce::All => {}
+    fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
+        OptionsInfo {
+            is_outage: spec.at_once != AtOnce::All,
+            aim: if spec.at_once == AtOnce::Majority { Aim::Majority } else { Aim::Node },
+            ..OptionsInfo::default()
         }
     }
 
-    fn action(nodes: Vec<String>) -> impl Executable {
+    fn nemesis(nodes: Vec<String>) -> Kill {
         Kill { nodes, killed: Vec::new() }
     }
 }

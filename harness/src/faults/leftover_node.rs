@@ -9,7 +9,7 @@ use super::prelude::*;
 use crate::plan::grudge::Grudge;
 use crate::plan::targets::keyspaces::StopLeftover;
 
-pub(super) struct LeftoverNode {
+pub(crate) struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,
 }
@@ -17,35 +17,40 @@ pub(super) struct LeftoverNode {
 impl Fault for LeftoverNode {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = LeftoverNode;
 
-    const MANUAL: Manual = Manual {
-        kind: "leftover-node",
-        what: "A node loses its disk, and starts while it is isolated. Members of \
+    const INFO: FaultInfo = FaultInfo {
+        name: "leftover-node",
+        about: "A node loses its disk, and starts while it is isolated. Members of \
             an earlier cluster with the same name dial it. At the end the node is restarted with \
             an empty directory again, and the partition ends.",
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
+        requires: &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement],
+        selects: Selects::ONE_DISK,
+        tags: &[
+            Tag::HoldsNodes,
+            Tag::LosesDisk,
+            Tag::CutsLinks,
+            Tag::NeedsOneMachine,
+            Tag::AssumesFixedMembers,
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] =
-        &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement];
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const TAGS: &[Tag] = &[
-        Tag::HoldsNodes,
-        Tag::LosesDisk,
-        Tag::CutsLinks,
-        Tag::NeedsOneMachine,
-        Tag::AssumesFixedMembers,
-    ];
 
     fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::LeftoverNode)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> LeftoverNode {
         LeftoverNode { node, stop_leftover: None }
     }
 }

@@ -98,7 +98,7 @@ fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
 
 affects!(LostDatacentre.nodes);
 
-pub(super) struct LoseDatacentre {
+pub(crate) struct LoseDatacentre {
     what: LostDatacentre,
     stage: Stage,
     /// What the removal waits for.
@@ -111,22 +111,24 @@ pub(super) struct LoseDatacentre {
 impl Fault for LoseDatacentre {
     type Options = DatacentreSpec;
     type Act = LostDatacentre;
+    type Nemesis = LoseDatacentre;
 
-    const MANUAL: Manual = Manual {
-        kind: "lose-datacentre",
-        what: "All nodes of a data centre are killed and lose their data permanently. The other \
+    const INFO: FaultInfo = FaultInfo {
+        name: "lose-datacentre",
+        about: "All nodes of a data centre are killed and lose their data permanently. The other \
             members remove them, one after the other. Then the same nodes join again with \
             empty directories. More than half of all members must be left, and a copy of \
             each write.",
         evidence: "wait status of each process, epoch of the cluster's map before, without and with \
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
+        requires: &[Capability::Membership, Capability::Placement],
+        selects: Selects::Nothing(
+            "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
+        ),
+        tags: &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Placement];
-    const SELECTS: Selects = Selects::Nothing(
-        "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
-    );
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement];
 
     fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         for (index, name) in spec.datacentres.iter().enumerate() {
@@ -146,7 +148,11 @@ impl Fault for LoseDatacentre {
         Ok(())
     }
 
-    fn draw(spec: &DatacentreSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &DatacentreSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         if meets_change(scene) {
             return Vec::new();
         }
@@ -158,18 +164,18 @@ impl Fault for LoseDatacentre {
             LostDatacentre { datacentre, nodes }
         });
         let free = lost.filter(|lost| !lost.nodes.iter().any(is_held));
-        free.take(1).map(|lost| scene.whole(Act::LoseDatacentre(lost))).collect()
+        free.take(1).map(|lost| scene.whole(lost)).collect()
     }
 
     fn choose(act: &LostDatacentre, now: &Membership) -> Result<LostDatacentre, String> {
         keeps_majority(now.weights.keys(), &act.nodes).map(|()| act.clone())
     }
 
-    fn describe(act: &LostDatacentre) -> String {
-        act.to_string()
+    fn describe_act(act: &LostDatacentre) -> ActInfo {
+        ActInfo::new(act, act.to_string())
     }
 
-    fn action(what: LostDatacentre) -> impl Executable {
+    fn nemesis(what: LostDatacentre) -> LoseDatacentre {
         let (waits_for, lost) = (watch::Sender::new(UNANSWERED.to_owned()), VecDeque::new());
         LoseDatacentre { what, stage: Stage::Over, waits_for, lost, begun: Instant::now() }
     }

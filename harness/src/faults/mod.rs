@@ -1,50 +1,46 @@
 //! The faults that a suite can inject, and the interface for adding your own: [`CustomFault`].
 //!
-//! Each built-in fault is one module that implements `Fault`, and one line in `registry.rs`.
+//! Each built-in fault is one module that implements `Fault`, and one line in the registry.
 
-mod catalogue;
 mod custom;
-mod definition;
-mod dispatch;
+
 mod membership;
 mod prelude;
-pub(crate) mod registry;
-mod schema;
 
-mod client_partition;
-mod clock;
-mod command;
-mod corruption;
-mod crash_at;
-mod crash_loop;
-mod crash_point;
-mod disk;
-mod file_corruption;
-mod foreign_disk;
-mod hold;
-mod impair;
-mod join;
-mod kill;
-mod leave;
-mod leftover_node;
-mod lose_datacentre;
-mod on_disk;
-mod out_of_files;
-mod partition;
-mod pause;
-mod port_partition;
-mod power_loss;
-mod reconfigure;
-mod remove;
-mod replace;
-mod reset;
-mod restart;
-mod reweigh;
-mod rollback;
-mod scenario;
-mod slow_start;
-mod swap_disks;
-mod wipe;
+pub(crate) mod client_partition;
+pub(crate) mod clock;
+pub(crate) mod command;
+pub(crate) mod corruption;
+pub(crate) mod crash_at;
+pub(crate) mod crash_loop;
+pub(crate) mod crash_point;
+pub(crate) mod disk;
+pub(crate) mod file_corruption;
+pub(crate) mod foreign_disk;
+pub(crate) mod hold;
+pub(crate) mod impair;
+pub(crate) mod join;
+pub(crate) mod kill;
+pub(crate) mod leave;
+pub(crate) mod leftover_node;
+pub(crate) mod lose_datacentre;
+
+pub(crate) mod out_of_files;
+pub(crate) mod partition;
+pub(crate) mod pause;
+pub(crate) mod port_partition;
+pub(crate) mod power_loss;
+pub(crate) mod reconfigure;
+pub(crate) mod remove;
+pub(crate) mod replace;
+pub(crate) mod reset;
+pub(crate) mod restart;
+pub(crate) mod reweigh;
+pub(crate) mod rollback;
+
+pub(crate) mod slow_start;
+pub(crate) mod swap_disks;
+pub(crate) mod wipe;
 
 pub use self::custom::{CustomFault, Injection, register};
 pub use crate::run::nemesis::fault::Evidence;

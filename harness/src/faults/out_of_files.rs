@@ -13,7 +13,7 @@ use sandbox::process::FilesEvidence;
 
 use super::prelude::*;
 
-pub(super) struct OutOfFiles {
+pub(crate) struct OutOfFiles {
     node: String,
     /// Whether the limit is lowered.
     is_short: bool,
@@ -24,22 +24,28 @@ pub(super) struct OutOfFiles {
 impl Fault for OutOfFiles {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = OutOfFiles;
 
-    const MANUAL: Manual = Manual {
-        kind: "out-of-files",
-        what: "A node cannot open further files or connections. Existing connections keep working, \
+    const INFO: FaultInfo = FaultInfo {
+        name: "out-of-files",
+        about: "A node cannot open further files or connections. Existing connections keep working, \
             and new clients wait.",
         evidence: "open files, their limit, and whether a new client was served",
         example: "out-of-files: { every: 4s, lasting: 1s }",
+        tags: &[Tag::HoldsNodes],
+        offers: &[("out of files", 1, "every: 1s, lasting: 800ms")],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
-    const OFFERS: &[Offer] = &[("out of files", 1, "every: 1s, lasting: 800ms")];
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::OutOfFiles)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> OutOfFiles {
         OutOfFiles { node, is_short: false, is_closed: false }
     }
 }

@@ -16,7 +16,7 @@ use super::prelude::*;
 use crate::cluster::Dropped;
 use crate::plan::configuration;
 use crate::plan::fault::direction::Direction;
-use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
+use crate::plan::fault::links::{LinkSelection, Shape};
 use crate::plan::grudge::Grudge;
 use crate::plan::suite::known_keyspace;
 
@@ -38,6 +38,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         pub direction: Direction,
     }
+    selectors: groups
 }
 
 impl PartitionSpec {
@@ -56,7 +57,7 @@ fn swizzle(
     all: &[String],
     lasting: Duration,
     rng: &mut ChaCha8Rng,
-) -> Vec<TimedAct> {
+) -> Vec<TimedAct<Grudge>> {
     let victims = &shuffled(nodes, rng)[..=nodes.len() / 2];
     let back = shuffled(victims, rng);
     let step = lasting / 3 / victims.len() as u32;
@@ -65,13 +66,13 @@ fn swizzle(
         let after = step * number;
         let turn = back.iter().position(|it| it == node).unwrap_or(0) as u32;
         let stays = lasting.saturating_sub(after + step * turn);
-        TimedAct { after, lasting: stays, act: Act::Partition(Grudge::isolate(node, all)) }
+        TimedAct { after, lasting: stays, act: Grudge::isolate(node, all) }
     })
     .collect()
 }
 
 /// An active partition.
-pub(super) struct Partition {
+pub(crate) struct Partition {
     grudge: Grudge,
     /// The counters before the cut began.
     before: Dropped,
@@ -80,23 +81,25 @@ pub(super) struct Partition {
 impl Fault for Partition {
     type Options = PartitionSpec;
     type Act = Grudge;
+    type Nemesis = Partition;
 
-    const MANUAL: Manual = Manual {
-        kind: "partition",
-        what: "Packets between some nodes are dropped. Established connections stall, as in a real \
+    const INFO: FaultInfo = FaultInfo {
+        name: "partition",
+        about: "Packets between some nodes are dropped. Established connections stall, as in a real \
             partition; they are not reset. Clients still reach their node.",
         evidence: "packets dropped, by directed link",
         example: "partition: { shapes: [halves, one-way, swizzle], every: 2s, lasting: 1s }",
+        nodes_help: "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
+                         but in a target with roles, several named nodes or roles are split among themselves.",
+        tags: &[Tag::CutsLinks, Tag::CausesTimeouts],
+        offers: &[
+            ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
+            ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
+            ("bridge", 1, "shapes: [bridge, swizzle], every: 500ms, lasting: 1400ms"),
+            ("all nodes isolated", 1, "shapes: [shatter], every: 900ms, lasting: 1s"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const NODES: &str = "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
-                         but in a target with roles, several named nodes or roles are split among themselves.";
-    const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts];
-    const OFFERS: &[Offer] = &[
-        ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
-        ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
-        ("bridge", 1, "shapes: [bridge, swizzle], every: 500ms, lasting: 1400ms"),
-        ("all nodes isolated", 1, "shapes: [shatter], every: 900ms, lasting: 1s"),
-    ];
 
     fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
@@ -129,7 +132,11 @@ impl Fault for Partition {
         Ok(())
     }
 
-    fn draw(spec: &PartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &PartitionSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
         let all = spec
             .selection()
@@ -143,52 +150,44 @@ impl Fault for Partition {
                 .target()
                 .keyspaces()
                 .map_or_default(|it| it.primaries(&configuration, key));
-            return vec![scene.whole(Act::Partition(spec.direction.between(&alone, &all)))];
+            return vec![scene.whole(spec.direction.between(&alone, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
                 let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
                 swizzle(nodes, &all, scene.window.lasting, rng)
             }
-            shape => vec![scene.whole(Act::Partition(spec.selection().draw(shape, scene, rng)))],
+            shape => vec![scene.whole(spec.selection().draw(shape, scene, rng))],
         }
     }
 
-    fn selectors(spec: &mut PartitionSpec) -> Vec<(&'static str, &mut Vec<String>)> {
-        link_selectors(&mut spec.nodes, &mut spec.groups)
-    }
-
-    fn draws_around_leader(spec: &PartitionSpec) -> bool {
-        !spec.shapes.contains(&Shape::Swizzle) && spec.selection().draws_around_leader()
+    fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
+        OptionsInfo {
+            selects_leader_alone: !(!spec.shapes.contains(&Shape::Swizzle)
+                && spec.selection().draws_around_leader()),
+            // A data centre stays the same, also while it has no members.
+            affects_any: Some(
+                spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
+            ),
+            is_outage: true,
+            aim: if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
+                Aim::Halves
+            } else {
+                Aim::Never
+            },
+            ..OptionsInfo::default()
+        }
     }
 
     fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
     }
 
-    /// A data centre stays the same, also while it has no members.
-    fn affects_any(spec: &PartitionSpec) -> bool {
-        spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre)
+    fn describe_act(act: &Grudge) -> ActInfo {
+        ActInfo::new(act, act.to_string())
     }
 
-    fn is_outage(_: &PartitionSpec) -> bool {
-        true
-    }
-
-    /// Puts the first node on the smaller side of a split. Other shapes stay random.
-    fn aim(spec: &PartitionSpec, keys: &mut Value, nodes: impl FnOnce() -> Vec<String>) {
-        if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
-            let nodes = nodes();
-            keys["shapes"] = json!([]);
-            keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
-        }
-    }
-
-    fn describe(act: &Grudge) -> String {
-        act.to_string()
-    }
-
-    fn action(grudge: Grudge) -> impl Executable {
+    fn nemesis(grudge: Grudge) -> Partition {
         Partition { grudge, before: Dropped::new() }
     }
 }
@@ -277,7 +276,7 @@ mod tests {
                 let sides = cut.act.sides().expect("a clean split");
                 let inside = sides.into_iter().find(|side| side.len() == 2).expect("two nodes");
                 let meets = cut.at < lost.end() && lost.at < cut.end();
-                assert!(!meets || lost.act.nodes() != inside, "seed {seed}: {cut:?}");
+                assert!(!meets || lost.act.nodes.clone() != inside, "seed {seed}: {cut:?}");
                 cut_off.insert(inside.join(" "));
             }
         }

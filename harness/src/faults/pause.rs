@@ -8,30 +8,36 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
-pub(super) struct Pause(Vec<String>);
+pub(crate) struct Pause(Vec<String>);
 
 impl Fault for Pause {
     type Options = ProcessSpec;
     type Act = Vec<String>;
+    type Nemesis = Pause;
 
-    const MANUAL: Manual = Manual {
-        kind: "pause",
-        what: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
+    const INFO: FaultInfo = FaultInfo {
+        name: "pause",
+        about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
+        tags: &[Tag::HoldsNodes, Tag::SharesNodes, Tag::CausesTimeouts],
+        offers: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes, Tag::CausesTimeouts];
-    const OFFERS: &[Offer] = &[("pause", 2, "every: 700ms, lasting: 1200ms")];
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_group(scene, rng, Act::Pause)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_group(scene, rng, |nodes| nodes)
     }
 
-    fn is_outage(spec: &ProcessSpec) -> bool {
-        spec.at_once != AtOnce::All
+    fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
+        OptionsInfo { is_outage: spec.at_once != AtOnce::All, ..OptionsInfo::default() }
     }
 
-    fn action(nodes: Vec<String>) -> impl Executable {
+    fn nemesis(nodes: Vec<String>) -> Pause {
         Pause(nodes)
     }
 }

@@ -10,7 +10,7 @@ use super::partition::note_dropped;
 use super::prelude::*;
 use crate::cluster::Dropped;
 use crate::plan::fault::direction::Direction;
-use crate::plan::fault::links::{LinkSelection, Shape, link_selectors};
+use crate::plan::fault::links::{LinkSelection, Shape};
 use crate::plan::grudge::Grudge;
 
 fault_options! {
@@ -30,6 +30,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         direction: Direction,
     }
+    selectors: groups
 }
 
 impl PortPartitionSpec {
@@ -51,25 +52,23 @@ pub struct PortPartitionAct {
 
 affects!(PortPartitionAct.links);
 
-pub(super) struct PortPartition(PortPartitionAct);
+pub(crate) struct PortPartition(PortPartitionAct);
 
 impl Fault for PortPartition {
     type Options = PortPartitionSpec;
     type Act = PortPartitionAct;
+    type Nemesis = PortPartition;
 
-    const MANUAL: Manual = Manual {
-        kind: "port-partition",
-        what: "Packets from and to one port are dropped between some nodes. Their other ports stay reachable, and \
+    const INFO: FaultInfo = FaultInfo {
+        name: "port-partition",
+        about: "Packets from and to one port are dropped between some nodes. Their other ports stay reachable, and \
                clients are not affected. Needs Linux 5.13.",
         evidence: "packets dropped, by directed link",
         example: "port-partition: { port: 7001, every: 2s, lasting: 1s }",
+        nodes_help: super::partition::Partition::INFO.nodes_help,
+        tags: &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsNamespaces],
+        ..FaultInfo::DEFAULT
     };
-    const NODES: &str = super::partition::Partition::NODES;
-    const TAGS: &[Tag] = &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsNamespaces];
-
-    fn selectors(spec: &mut PortPartitionSpec) -> Vec<(&'static str, &mut Vec<String>)> {
-        link_selectors(&mut spec.nodes, &mut spec.groups)
-    }
 
     fn validate(
         spec: &PortPartitionSpec,
@@ -85,20 +84,27 @@ impl Fault for PortPartition {
         spec.selection().validate("shapes", suite, at)
     }
 
-    fn draw(spec: &PortPartitionSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &PortPartitionSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), scene, rng);
-        vec![scene.whole(Act::PortPartition(PortPartitionAct { links, port: spec.port }))]
+        vec![scene.whole(PortPartitionAct { links, port: spec.port })]
     }
 
-    fn draws_around_leader(spec: &PortPartitionSpec) -> bool {
-        spec.selection().draws_around_leader()
+    fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {
+        OptionsInfo {
+            selects_leader_alone: !spec.selection().draws_around_leader(),
+            ..OptionsInfo::default()
+        }
     }
 
-    fn describe(act: &PortPartitionAct) -> String {
-        format!("{}, port {}", act.links, act.port)
+    fn describe_act(act: &PortPartitionAct) -> ActInfo {
+        ActInfo::new(act, format!("{}, port {}", act.links, act.port))
     }
 
-    fn action(act: PortPartitionAct) -> impl Executable {
+    fn nemesis(act: PortPartitionAct) -> PortPartition {
         PortPartition(act)
     }
 }

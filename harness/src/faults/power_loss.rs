@@ -14,7 +14,7 @@ use super::prelude::*;
 /// So many changed files of a node are named in the evidence.
 const FILES_NAMED_MAX: usize = 20;
 
-pub(super) struct PowerLoss {
+pub(crate) struct PowerLoss {
     nodes: Vec<String>,
     /// The nodes that were running, and must be started again.
     killed: Vec<String>,
@@ -23,25 +23,31 @@ pub(super) struct PowerLoss {
 impl Fault for PowerLoss {
     type Options = ProcessSpec;
     type Act = Vec<String>;
+    type Nemesis = PowerLoss;
 
-    const MANUAL: Manual = Manual {
-        kind: "power-loss",
-        what: "Nodes lose power: they are killed, and writes without an fsync are lost, some of \
+    const INFO: FaultInfo = FaultInfo {
+        name: "power-loss",
+        about: "Nodes lose power: they are killed, and writes without an fsync are lost, some of \
             them only in part. Their connections vanish without a packet, and they answer nothing until they restart.",
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
+        tags: &[Tag::HoldsNodes, Tag::SharesNodes, Tag::InterceptsDisk],
+        offers: &[
+            ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
+            ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::SharesNodes, Tag::InterceptsDisk];
-    const OFFERS: &[Offer] = &[
-        ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
-        ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
-    ];
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_group(scene, rng, Act::PowerLoss)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_group(scene, rng, |nodes| nodes)
     }
 
-    fn action(nodes: Vec<String>) -> impl Executable {
+    fn nemesis(nodes: Vec<String>) -> PowerLoss {
         PowerLoss { nodes, killed: Vec::new() }
     }
 }

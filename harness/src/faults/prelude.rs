@@ -6,15 +6,15 @@ pub(super) use rand::rngs::ChaCha8Rng;
 pub(super) use schemars::JsonSchema;
 pub(super) use serde::{Deserialize, Serialize};
 
-pub(super) use super::definition::{Affected, Fault, Manual, Offer, Selects, affects};
 pub(super) use crate::plan::fault::{
-    Act, AnyFault, AtOnce, CommonOptions, FaultAct, FaultOptions, FaultSpec, Membership,
-    ProcessSpec, Scene, Tag, TimedAct, fault_options, selector,
+    Act, ActInfo, Affected, Aim, AtOnce, CommonOptions, Fault, FaultInfo, FaultSpec, Membership,
+    Offer, OptionsInfo, ProcessSpec, Scene, Selects, Tag, TimedAct, affects, fault_options,
+    selector,
 };
 pub(super) use crate::plan::schema::values::{DurationText, Selectors};
 pub(super) use crate::plan::shuffled;
 pub(super) use crate::plan::suite::{Step, Suite, ValidationError, lacks};
 pub(super) use crate::plan::targets::Capability;
 pub(super) use crate::run::nemesis::fault::{
-    Evidence, Executable, FaultAction, FaultContext, FaultProgress, Healed, NOT_RUNNING, millis,
+    Evidence, FaultAction, FaultContext, FaultProgress, Healed, NOT_RUNNING, millis,
 };

@@ -3,46 +3,52 @@
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
 
-pub(super) struct Remove;
+pub(crate) struct Remove;
 
 impl Fault for Remove {
     type Options = MemberSpec;
     type Act = Vec<String>;
+    type Nemesis = MembershipChange;
 
-    const MANUAL: Manual = Manual {
-        kind: "remove",
-        what: "A member is partitioned from the others, marked down, and removed from the \
+    const INFO: FaultInfo = FaultInfo {
+        name: "remove",
+        about: "A member is partitioned from the others, marked down, and removed from the \
             cluster. Clients still reach it. Once the removal is complete it is reconnected, \
             first to one member, and must exit by itself. It then becomes a spare node. \
             Every keyspace needs `w: 2` or more, because with `w: 1` a partitioned member \
             keeps acknowledging writes.",
         evidence: CHANGED,
         example: "remove: { at: 2s, lasting: 15s }",
+        requires: &[Capability::Membership],
+        selects: Selects::ONE_MEMBER,
+        nodes_help: CANDIDATES,
+        tags: &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks],
+        offers: &[("remove", 12, "at: 500ms, lasting: 8s")],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership];
-    const SELECTS: Selects = Selects::ONE_MEMBER;
-    const NODES: &str = CANDIDATES;
-    const TAGS: &[Tag] = &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks];
-    const OFFERS: &[Offer] = &[("remove", 12, "at: 500ms, lasting: 8s")];
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_two_copies(suite)
     }
 
-    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| Act::Remove(nodes))
+    fn draw(
+        spec: &MemberSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
     }
 
     fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
         Ok(vec![now.dispensable(act).ok_or("no member can be removed now")?.clone()])
     }
 
-    fn describe(act: &Vec<String>) -> String {
-        act.join(" or ")
+    fn describe_act(act: &Vec<String>) -> ActInfo {
+        ActInfo::new(act, act.join(" or "))
     }
 
-    fn action(act: Vec<String>) -> impl Executable {
+    fn nemesis(act: Vec<String>) -> MembershipChange {
         MembershipChange::new(Change::Remove { node: act[0].clone(), accept_loss: false })
     }
 }

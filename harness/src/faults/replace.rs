@@ -26,25 +26,27 @@ impl fmt::Display for Replacement {
 
 affects!(Replacement.lost);
 
-pub(super) struct Replace;
+pub(crate) struct Replace;
 
 impl Fault for Replace {
     type Options = MemberSpec;
     type Act = Replacement;
+    type Nemesis = MembershipChange;
 
-    const MANUAL: Manual = Manual {
-        kind: "replace",
-        what: "A member is killed and loses its data permanently, and a spare node takes its \
+    const INFO: FaultInfo = FaultInfo {
+        name: "replace",
+        about: "A member is killed and loses its data permanently, and a spare node takes its \
             place. The lost member is a spare node then. Every keyspace needs `w: 2` or \
             more, because a lost disk may have the only copy of a write otherwise.",
         evidence: CHANGED,
         example: "replace: { every: 5s, lasting: 5s }",
+        requires: &[Capability::Membership],
+        selects: Selects::ONE_MEMBER,
+        nodes_help: CANDIDATES,
+        tags: &[Tag::ChangesMembers],
+        offers: &[("replace", 12, "at: 500ms, lasting: 6s")],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership];
-    const SELECTS: Selects = Selects::ONE_MEMBER;
-    const NODES: &str = CANDIDATES;
-    const TAGS: &[Tag] = &[Tag::ChangesMembers];
-    const OFFERS: &[Offer] = &[("replace", 12, "at: 500ms, lasting: 6s")];
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
@@ -52,9 +54,14 @@ impl Fault for Replace {
         membership::require_two_copies(suite)
     }
 
-    fn draw(spec: &MemberSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        membership::draw_change(&spec.nodes, scene, rng, |lost, rng| {
-            Act::Replace(Replacement { lost, by: shuffled(&scene.suite.node_names(), rng) })
+    fn draw(
+        spec: &MemberSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        membership::draw_change(&spec.nodes, scene, rng, |lost, rng| Replacement {
+            lost,
+            by: shuffled(&scene.suite.node_names(), rng),
         })
     }
 
@@ -71,15 +78,11 @@ impl Fault for Replace {
         Ok(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] })
     }
 
-    fn nodes(act: &Replacement) -> Vec<String> {
-        [&act.lost[..], &act.by].concat()
+    fn describe_act(act: &Replacement) -> ActInfo {
+        ActInfo { nodes: [&act.lost[..], &act.by].concat(), ..ActInfo::new(act, act.to_string()) }
     }
 
-    fn describe(act: &Replacement) -> String {
-        act.to_string()
-    }
-
-    fn action(act: Replacement) -> impl Executable {
+    fn nemesis(act: Replacement) -> MembershipChange {
         MembershipChange::new(Change::Join {
             node: act.by[0].clone(),
             replaces: Some(act.lost[0].clone()),

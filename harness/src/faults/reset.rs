@@ -13,7 +13,7 @@ use sandbox::process::{Connections, ResetEvidence};
 use tokio::time::Instant;
 
 use super::prelude::*;
-use crate::plan::fault::links::{LinkSelection, describe_links, link_selectors};
+use crate::plan::fault::links::{LinkSelection, describe_links};
 use crate::plan::grudge::Grudge;
 
 /// The time between two rounds, in which nodes can reconnect.
@@ -36,6 +36,7 @@ fault_options! {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         clients: bool,
     }
+    selectors: groups
 }
 
 impl ResetSpec {
@@ -58,7 +59,7 @@ pub struct ResetAct {
 
 affects!(ResetAct.links);
 
-pub(super) struct Reset {
+pub(crate) struct Reset {
     act: ResetAct,
     rounds: u64,
     next_round: Instant,
@@ -68,40 +69,41 @@ pub(super) struct Reset {
 impl Fault for Reset {
     type Options = ResetSpec;
     type Act = ResetAct;
+    type Nemesis = Reset;
 
-    const MANUAL: Manual = Manual {
-        kind: "reset",
-        what: "TCP connections between running nodes are reset, about four times a second. Unlike a short \
+    const INFO: FaultInfo = FaultInfo {
+        name: "reset",
+        about: "TCP connections between running nodes are reset, about four times a second. Unlike a short \
                partition, this discards data that was already sent. Before each reset, one of the nodes is paused \
                for 60 ms, and loses what arrives meanwhile. Connections of clients stay open, unless `clients` is set.",
         evidence: "connections reset, and unread bytes discarded",
         example: "reset: { every: 2s, lasting: 1s }",
+        nodes_help: "Resets the connections of some of these to all other nodes; default: any.",
+        tags: &[Tag::NeedsNamespaces],
+        ..FaultInfo::DEFAULT
     };
-    const NODES: &str = "Resets the connections of some of these to all other nodes; default: any.";
-    const TAGS: &[Tag] = &[Tag::NeedsNamespaces];
-
-    fn selectors(spec: &mut ResetSpec) -> Vec<(&'static str, &mut Vec<String>)> {
-        link_selectors(&mut spec.nodes, &mut spec.groups)
-    }
 
     fn validate(spec: &ResetSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         spec.selection().validate("shapes", suite, at)
     }
 
-    fn reaches_clients(spec: &ResetSpec) -> bool {
-        spec.clients
+    fn describe_options(spec: &ResetSpec) -> OptionsInfo {
+        OptionsInfo { reaches_clients: spec.clients, ..OptionsInfo::default() }
     }
 
-    fn draw(spec: &ResetSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &ResetSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let links = spec.selection().draw(None, scene, rng);
-        vec![scene.whole(Act::Reset(ResetAct { links, port: spec.port }))]
+        vec![scene.whole(ResetAct { links, port: spec.port })]
     }
 
-    fn describe(act: &ResetAct) -> String {
-        describe_links(&act.links) + &act.port.map_or_default(|port| format!(", port {port}"))
+    fn describe_act(act: &ResetAct) -> ActInfo {
+        ActInfo::new(
+            act,
+            describe_links(&act.links) + &act.port.map_or_default(|port| format!(", port {port}")),
+        )
     }
 
-    fn action(act: ResetAct) -> impl Executable {
+    fn nemesis(act: ResetAct) -> Reset {
         Reset { act, rounds: 0, next_round: Instant::now(), total: ResetEvidence::default() }
     }
 }

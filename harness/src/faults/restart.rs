@@ -45,7 +45,7 @@ impl fmt::Display for Restart {
 affects!(Restart.nodes);
 
 /// A rolling restart.
-pub(super) struct RollingRestart {
+pub(crate) struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
     left: Vec<String>,
     program: Option<String>,
@@ -63,10 +63,11 @@ pub(super) struct RollingRestart {
 impl Fault for RollingRestart {
     type Options = RestartSpec;
     type Act = Restart;
+    type Nemesis = RollingRestart;
 
-    const MANUAL: Manual = Manual {
-        kind: "restart",
-        what: "Nodes are shut down cleanly and restarted one after the other, as in an \
+    const INFO: FaultInfo = FaultInfo {
+        name: "restart",
+        about: "Nodes are shut down cleanly and restarted one after the other, as in an \
             upgrade. The next one follows when the cluster is healthy: all members answer, \
             have caught up, are connected, and keep no hints. Nodes whose turn has not come \
             at the end are left out, which makes an upgrade unknown. A node gets the target's \
@@ -74,13 +75,14 @@ impl Fault for RollingRestart {
             during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
+        selects: Selects::Together(
+            "has no effect, because a rolling restart takes one node after the other",
+        ),
+        nodes_help: "Affects only these; default: all. The seed chooses the order.",
+        tags: &[Tag::HoldsNodes],
+        offers: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects = Selects::Together(
-        "has no effect, because a rolling restart takes one node after the other",
-    );
-    const NODES: &str = "Affects only these; default: all. The seed chooses the order.";
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
-    const OFFERS: &[Offer] = &[("rolling restart", 1, "at: 500ms, lasting: 3s")];
 
     fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
@@ -103,7 +105,11 @@ impl Fault for RollingRestart {
         Err(ValidationError::at(at, lacks(suite, Capability::Upgrade)))
     }
 
-    fn draw(spec: &RestartSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &RestartSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let nodes = shuffled(
             &ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(scene, rng),
             rng,
@@ -111,22 +117,18 @@ impl Fault for RollingRestart {
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![scene.whole(Act::Restart(Restart { nodes, program: spec.program.clone() }))]
+        vec![scene.whole(Restart { nodes, program: spec.program.clone() })]
     }
 
-    fn draws_around_leader(_: &RestartSpec) -> bool {
-        false
+    fn describe_options(_: &RestartSpec) -> OptionsInfo {
+        OptionsInfo { selects_leader_alone: true, ..OptionsInfo::default() }
     }
 
-    fn program(act: &Restart) -> Option<&str> {
-        act.program.as_deref()
+    fn describe_act(act: &Restart) -> ActInfo {
+        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.to_string()) }
     }
 
-    fn describe(act: &Restart) -> String {
-        act.to_string()
-    }
-
-    fn action(what: Restart) -> impl Executable {
+    fn nemesis(what: Restart) -> RollingRestart {
         let Restart { nodes: mut left, program } = what;
         left.reverse();
         let (last, waits_for) = (None, watch::Sender::default());

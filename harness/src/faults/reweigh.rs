@@ -39,23 +39,25 @@ impl fmt::Display for Reweighing {
 
 affects!(Reweighing.nodes);
 
-pub(super) struct Reweigh;
+pub(crate) struct Reweigh;
 
 impl Fault for Reweigh {
     type Options = ReweighSpec;
     type Act = Reweighing;
+    type Nemesis = MembershipChange;
 
-    const MANUAL: Manual = Manual {
-        kind: "reweigh",
-        what: "A member of the running cluster gets a new weight, and so a different share of the ring.",
+    const INFO: FaultInfo = FaultInfo {
+        name: "reweigh",
+        about: "A member of the running cluster gets a new weight, and so a different share of the ring.",
         evidence: CHANGED,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
+        requires: &[Capability::Membership, Capability::Placement],
+        selects: Selects::ONE_MEMBER,
+        nodes_help: CANDIDATES,
+        tags: &[Tag::ChangesMembers],
+        offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Membership, Capability::Placement];
-    const SELECTS: Selects = Selects::ONE_MEMBER;
-    const NODES: &str = CANDIDATES;
-    const TAGS: &[Tag] = &[Tag::ChangesMembers];
-    const OFFERS: &[Offer] = &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")];
 
     fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
@@ -66,10 +68,14 @@ impl Fault for Reweigh {
         Ok(())
     }
 
-    fn draw(spec: &ReweighSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &ReweighSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |nodes, rng| {
             let drawn = rng.random_range(WEIGHTS);
-            Act::Reweigh(Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) })
+            Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) }
         })
     }
 
@@ -82,11 +88,11 @@ impl Fault for Reweigh {
         Ok(Reweighing { nodes: vec![node.clone()], weight })
     }
 
-    fn describe(act: &Reweighing) -> String {
-        act.to_string()
+    fn describe_act(act: &Reweighing) -> ActInfo {
+        ActInfo::new(act, act.to_string())
     }
 
-    fn action(act: Reweighing) -> impl Executable {
+    fn nemesis(act: Reweighing) -> MembershipChange {
         MembershipChange::new(Change::Reweigh { node: act.nodes[0].clone(), weight: act.weight })
     }
 }

@@ -8,7 +8,7 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-pub(super) struct Rollback {
+pub(crate) struct Rollback {
     node: String,
     stage: Stage,
 }
@@ -16,29 +16,35 @@ pub(super) struct Rollback {
 impl Fault for Rollback {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = Rollback;
 
-    const MANUAL: Manual = Manual {
-        kind: "rollback",
-        what: "A node is restored from an old copy of its data. The copy is made at the beginning, \
+    const INFO: FaultInfo = FaultInfo {
+        name: "rollback",
+        about: "A node is restored from an old copy of its data. The copy is made at the beginning, \
             during a short pause. At the end the node is killed and started on the copy. If it \
             exits before it has caught up, it gets an empty directory. This counts as a lost disk: \
             a write needs a second replica to survive, and no other disk is lost meanwhile.",
         evidence: "files and bytes copied, wait status, files that had changed since the copy, \
             whether the node kept running, time to catch up",
         example: "rollback: { every: 4s, lasting: 2s }",
+        selects: Selects::ONE_DISK,
+        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData];
 
     fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::Rollback)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> Rollback {
         Rollback { node, stage: Stage::Idle }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::prelude::*;
 
-pub(super) struct SlowStart {
+pub(crate) struct SlowStart {
     node: Vec<String>,
     owns_kill: bool,
     is_stopped: bool,
@@ -15,22 +15,28 @@ pub(super) struct SlowStart {
 impl Fault for SlowStart {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = SlowStart;
 
-    const MANUAL: Manual = Manual {
-        kind: "slow-start",
-        what: "A node is killed, and its next start is slow: it is repeatedly paused and \
+    const INFO: FaultInfo = FaultInfo {
+        name: "slow-start",
+        about: "A node is killed, and its next start is slow: it is repeatedly paused and \
             resumed, so that it listens long before it answers.",
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
+        tags: &[Tag::HoldsNodes],
+        offers: &[("slow start", 1, "every: 1s, lasting: 800ms")],
+        ..FaultInfo::DEFAULT
     };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
-    const OFFERS: &[Offer] = &[("slow start", 1, "every: 1s, lasting: 800ms")];
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::SlowStart)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> SlowStart {
         SlowStart { node: vec![node], owns_kill: false, is_stopped: false, stops: 0 }
     }
 }

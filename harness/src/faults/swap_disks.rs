@@ -20,7 +20,7 @@ fault_options! {
 }
 
 /// Two nodes with swapped disks.
-pub(super) struct SwapDisks {
+pub(crate) struct SwapDisks {
     /// The names of the two nodes.
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
@@ -30,22 +30,23 @@ pub(super) struct SwapDisks {
 impl Fault for SwapDisks {
     type Options = SwapSpec;
     type Act = Vec<String>;
+    type Nemesis = SwapDisks;
 
-    const MANUAL: Manual = Manual {
-        kind: "swap-disks",
-        what: "Two nodes are shut down, and started on each other's data. If one refuses to start, \
+    const INFO: FaultInfo = FaultInfo {
+        name: "swap-disks",
+        about: "Two nodes are shut down, and started on each other's data. If one refuses to start, \
             both get their own data back at the end. If both start, the data stays swapped. \
             Nothing is swapped if one of them does not run, or does not answer within 3 s.",
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
+        requires: &[crate::targets::bundled::DISK_IDENTITY],
+        selects: Selects::Together("has no effect, because exactly two nodes swap their disks"),
+        nodes_help: "Two of these, or a single one and any other; default: any two.",
+        tags: &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
+        offers: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[crate::targets::bundled::DISK_IDENTITY];
-    const SELECTS: Selects =
-        Selects::Together("has no effect, because exactly two nodes swap their disks");
-    const NODES: &str = "Two of these, or a single one and any other; default: any two.";
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers];
-    const OFFERS: &[Offer] = &[("swapped disks", 1, "at: 1s, lasting: 500ms")];
 
     fn validate(_: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
@@ -54,17 +55,17 @@ impl Fault for SwapDisks {
         Ok(())
     }
 
-    fn draw(spec: &SwapSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(spec: &SwapSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
         let mut pair = spec.process().victims(scene, rng);
         let mut nodes =
             if spec.nodes.len() < 2 { scene.suite.node_names() } else { spec.nodes.clone() };
         nodes.retain(|node| !pair.contains(node));
         pair.extend(ProcessSpec { nodes, ..spec.process() }.victims(scene, rng));
         pair.sort_unstable();
-        if pair.len() == 2 { vec![scene.whole(Act::SwapDisks(pair))] } else { Vec::new() }
+        if pair.len() == 2 { vec![scene.whole(pair)] } else { Vec::new() }
     }
 
-    fn action(nodes: Vec<String>) -> impl Executable {
+    fn nemesis(nodes: Vec<String>) -> SwapDisks {
         SwapDisks { nodes, is_noticed: false }
     }
 }
@@ -151,12 +152,8 @@ mod tests {
     fn where_no_nodes_are_named_any_two_are_drawn() {
         let suite = read("every: 1s,").unwrap_or_else(|error| panic!("{error}"));
         let faults = (0..20).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
-        let pairs: std::collections::BTreeSet<Vec<String>> = faults
-            .map(|fault| match fault.act {
-                Act::SwapDisks(pair) => pair,
-                other => panic!("{other:?}"),
-            })
-            .collect();
+        let pairs: std::collections::BTreeSet<Vec<String>> =
+            faults.map(|fault| fault.act.data::<SwapDisks>().unwrap().clone()).collect();
         assert!(pairs.iter().all(|pair| pair.len() == 2 && pair[0] < pair[1]), "{pairs:?}");
         assert_eq!(pairs.len(), 10, "all pairs of five nodes: {pairs:?}");
     }

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use workloads::Leadership;
 
 use super::prelude::*;
-use super::registry::BUILT_IN;
 use crate::plan::Plan;
+use crate::plan::registry::built_in_faults;
 use crate::plan::targets::keyspaces::Keyspaces;
 use crate::plan::targets::membership::MembershipApi;
 use crate::plan::targets::{
@@ -84,16 +84,16 @@ faults: [{fault}]"
 
 /// Returns the keys of each fault's example, without its start time and its selection.
 fn examples() -> impl Iterator<Item = (&'static str, Value)> {
-    BUILT_IN.iter().map(|fault| {
+    built_in_faults().iter().map(|fault| {
         let mut keys: Value =
-            serde_yaml::from_str(fault.manual.example.split_once(':').unwrap().1).unwrap();
+            serde_yaml::from_str(fault.info.example.split_once(':').unwrap().1).unwrap();
         for key in ["every", "at", "after-operations", "nodes", "at-once", "shapes", "links"] {
             keys.as_object_mut().unwrap().remove(key);
         }
-        if fault.name == "scenario" {
+        if fault.info.name == "scenario" {
             keys["steps"] = json!([{ "start": { "kill": { "nodes": "first" } } }]);
         }
-        (fault.name, keys)
+        (fault.info.name, keys)
     })
 }
 
@@ -178,11 +178,11 @@ fn check_nodes(plan: &Plan, selector: &str, at_once: &str) {
 
 /// Returns the nodes that an act names, or of which it affects all links.
 fn affected(act: &Act, suite: &Suite) -> Vec<String> {
-    if let Act::Scenario(scenario) = act {
+    if let Some(scenario) = act.scenario() {
         return scenario.nodes.clone();
     }
-    let (Some(links), all) = (act.links(), suite.node_names()) else {
-        return act.subjects().to_vec();
+    let (Some(links), all) = (&act.links, suite.node_names()) else {
+        return act.subjects.to_vec();
     };
     all.iter()
         .filter(|node| all.iter().all(|it| it == *node || links.cuts(node, it)))

@@ -18,7 +18,7 @@
 
 use super::prelude::*;
 
-pub(super) struct Wipe {
+pub(crate) struct Wipe {
     node: Vec<String>,
     /// Whether this fault killed the node, and must start it again.
     owns_kill: bool,
@@ -27,29 +27,35 @@ pub(super) struct Wipe {
 impl Fault for Wipe {
     type Options = ProcessSpec;
     type Act = String;
+    type Nemesis = Wipe;
 
-    const MANUAL: Manual = Manual {
-        kind: "wipe",
-        what: "A node is killed, loses its data permanently, and is restarted with an empty \
+    const INFO: FaultInfo = FaultInfo {
+        name: "wipe",
+        about: "A node is killed, loses its data permanently, and is restarted with an empty \
             directory. No second node is wiped before the first has caught up with the other \
             replicas.",
         evidence: "wait status, files and bytes removed, files found at the restart, time to catch \
             up",
         example: "wipe: { every: 4s, lasting: 500ms }",
+        selects: Selects::ONE_DISK,
+        tags: &[Tag::HoldsNodes, Tag::LosesDisk],
+        offers: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects = Selects::ONE_DISK;
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::LosesDisk];
-    const OFFERS: &[Offer] = &[("lost disk", 6, "every: 1200ms, lasting: 300ms")];
 
     fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        spec.draw_each(scene, rng, Act::Wipe)
+    fn draw(
+        spec: &ProcessSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
+        spec.draw_each(scene, rng)
     }
 
-    fn action(node: String) -> impl Executable {
+    fn nemesis(node: String) -> Wipe {
         Wipe { node: vec![node], owns_kill: false }
     }
 }

@@ -4,7 +4,7 @@ use checker::migration::{ANOMALIES, FAULTS, Renames, current_name};
 use serde_yaml::{Mapping, Value};
 
 use crate::plan::Plan;
-use crate::plan::fault::{AnyFault as _, Tag};
+use crate::plan::fault::Tag;
 use crate::plan::targets::Capability;
 
 /// The keys of faults that were renamed, by the fault's former name.

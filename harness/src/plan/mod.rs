@@ -36,7 +36,6 @@ pub use sandbox::seed;
 
 pub(crate) use self::promises::{checkable_promises, promises};
 
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::script::Line;
@@ -258,7 +257,6 @@ pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::fault::FaultAct;
     use crate::plan::fault::FaultSpec;
     use crate::plan::suite::{EMBEDDED, Embedded, Suite};
 
@@ -321,8 +319,8 @@ mod tests {
     #[test]
     fn wipes_are_drawn_move_no_other_fault_and_share_no_node_with_one() {
         let mut more = smoke();
-        let FaultSpec::Kill(spec) = more.faults[1].clone() else { panic!("{:?}", more.faults) };
-        more.faults.push(FaultSpec::Wipe(spec));
+        let spec = more.faults[1].common();
+        more.faults.push(FaultSpec::new::<crate::faults::wipe::Wipe>(spec));
         for seed in 0..50 {
             let plan = Plan::resolve(more.clone(), seed);
             assert_eq!(plan, Plan::resolve(more.clone(), seed));

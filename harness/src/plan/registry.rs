@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard};
 use itertools::Itertools as _;
 use workloads::Protocol;
 
+use super::fault::FaultKind;
 use super::suite::{ValidationError, steps};
 use super::targets::{BuiltIn, Description, Target, TargetSpec};
 
@@ -23,6 +24,10 @@ pub struct Registry {
     pub ready_made: &'static [BuiltIn],
     /// Builds the targets that YAML or a Compose file describes.
     pub build_target: BuildTarget,
+    /// The built-in faults. The seeds of explorations depend on their order.
+    pub faults: &'static [FaultKind],
+    /// The faults that users of the library have added.
+    pub custom_faults: Vec<&'static FaultKind>,
 }
 
 /// Returns the initial [`Registry`]. A program submits exactly one with `inventory::submit!`.
@@ -111,4 +116,32 @@ pub(crate) fn resolve_target(
         return Err(ValidationError::at(steps!["cluster", "target"], message));
     }
     Ok(target)
+}
+
+/// Adds a fault. Adding it again has no effect.
+///
+/// *Panics* if another fault has its name.
+pub fn add_fault(kind: FaultKind) {
+    let (name, type_id) = (kind.info.name, kind.type_id);
+    let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
+    let mut known = registry.faults.iter().chain(registry.custom_faults.iter().copied());
+    match known.find(|it| it.info.name == name) {
+        Some(owner) => assert!(owner.type_id == type_id, "another fault is already named `{name}`"),
+        None => registry.custom_faults.push(Box::leak(Box::new(kind))),
+    }
+}
+
+pub(crate) fn built_in_faults() -> &'static [FaultKind] {
+    read().faults
+}
+
+/// Returns the built-in faults, then the custom ones.
+pub(crate) fn faults() -> impl Iterator<Item = &'static FaultKind> {
+    let custom = read().custom_faults.clone();
+    built_in_faults().iter().chain(custom)
+}
+
+/// Returns the fault of this name.
+pub(crate) fn fault(name: &str) -> Option<&'static FaultKind> {
+    faults().find(|it| it.info.name == name)
 }

@@ -22,9 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultOptions;
-use crate::plan::fault::{Act, BoundSpec, FaultAct, Scene, Tag, TimedAct};
+use crate::plan::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
 use crate::plan::scenario::ScenarioStep;
 use crate::plan::seed::Seed;
 use crate::plan::suite::Suite;
@@ -88,7 +86,7 @@ pub(crate) fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>)
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
     // data centres there are.
     chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(Tag::ChangesPlacement));
-    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].is_exclusive());
+    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
     for (spec, haste) in chosen {
         let mut rng = seed.stream(&format!("fault/{spec}"));
         // Draws again only if all nodes were taken.
@@ -116,7 +114,8 @@ fn draw_entry(
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
     for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
-        let mut exclusive = planned.iter().filter(|it| suite.faults[it.spec].is_exclusive());
+        let mut exclusive =
+            planned.iter().filter(|it| suite.faults[it.spec].describe().is_exclusive);
         if exclusive.any(|it| {
             window.after_operations.is_some()
                 || it.may_overlap(window.at..window.at + window.lasting)

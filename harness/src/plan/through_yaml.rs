@@ -19,10 +19,7 @@ pub(crate) fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     let result = text
         .and_then(|text| serde_yaml::from_str(&super::references::resolve(&text, yaml::BYTES_MAX)));
     // The position is one in a text that the user has never seen.
-    result.map_err(|error| {
-        let message = error.to_string();
-        message.rsplit_once(" at line ").map_or(&*message, |(head, _)| head).to_owned()
-    })
+    result.map_err(|error| super::suite::parser_error::split(&error).0)
 }
 
 pub(crate) fn serialize<S: Serializer>(

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use super::Plan;
 use crate::plan::configuration;
-use crate::plan::fault::AnyFault;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::validate::validate_with_optional_workloads;
 use crate::plan::suite::{ValidationError, known_nodes, roles, steps};
@@ -152,10 +151,13 @@ mod tests {
         assert!(said.contains("clients[1].workload: there is no workload 2"), "{said}");
         let said = complaint(|plan| plan.clients[1].client = 0);
         assert!(said.contains("clients[1].client: "), "{said}");
-        let said = complaint(|plan| plan.faults[0].act = Act::Kill(nowhere()));
+        let said =
+            complaint(|plan| plan.faults[0].act = Act::new::<crate::faults::kill::Kill>(nowhere()));
         assert!(said.contains("faults[0].act.kill: there is no node `n9`"), "{said}");
         let cut = crate::plan::grudge::Grudge::one_way(&nowhere(), &["n1".to_owned()]);
-        let said = complaint(|plan| plan.faults[0].act = Act::Partition(cut));
+        let said = complaint(|plan| {
+            plan.faults[0].act = Act::new::<crate::faults::partition::Partition>(cut)
+        });
         assert!(said.contains("faults[0].act.partition: there is no node `n9`"), "{said}");
         assert!(said.contains("plan.yaml:"), "{said}");
     }
@@ -178,13 +180,15 @@ mod tests {
             serde_yaml::from_str(text).expect("a change")
         };
         let said = complaint(|plan| {
-            plan.faults[0].act = Act::Reconfigure(change("{ nodes: [n1], weights: { n1: 2 } }"));
+            plan.faults[0].act = Act::new::<crate::faults::reconfigure::Reconfigure>(change(
+                "{ nodes: [n1], weights: { n1: 2 } }",
+            ));
         });
         assert!(said.contains("faults[0].act.reconfigure.nodes: must name every node"), "{said}");
         let said = complaint(|plan| {
             let all = "nodes: [n1, n2, n3, n4, n5]";
             let six = change(&format!("{{ {all}, keyspaces: {{ register: {{ n: 6 }} }} }}"));
-            plan.faults[0].act = Act::Reconfigure(six);
+            plan.faults[0].act = Act::new::<crate::faults::reconfigure::Reconfigure>(six);
         });
         let told = "faults[0].act.reconfigure.keyspaces.register.n: n must be from 1 to the number of nodes";
         assert!(said.contains(told), "{said}");

@@ -4,7 +4,7 @@
 
 pub mod bundled;
 mod compose;
-pub(crate) mod templates;
+
 pub(crate) mod yaml;
 
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use super::{write_text, write_yaml};
 use crate::plan::Plan;
 use crate::plan::suite::store_options::to_yaml_without_ignored;
 use crate::plan::suite::{ClusterSpec, Suite};
-use crate::plan::targets::{ Description, TargetSpec};
+use crate::plan::targets::{Description, TargetSpec};
 
 #[derive(Clone)]
 pub(crate) struct Subject {

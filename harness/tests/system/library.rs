@@ -6,9 +6,11 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{Budget, Verdict};
 use harness::api::Runner;
+use harness::api::{
+    Capability, Launch, NodeContext, ReplicaState, Replicas, Target, TargetInfo, async_trait,
+};
 use harness::plan::Plan;
 use harness::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use harness::api::{Replicas, TargetInfo, async_trait,Capability, Launch, NodeContext, ReplicaState, Target};
 use workloads::{BoxFuture, Protocol, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;

@@ -9,8 +9,8 @@ use super::CrashPointsArguments;
 use crate::cli::execution::conclude;
 use crate::cli::result::Reporter;
 use crate::cli::{Failure, command_name, exit_code, print_error, say, style};
+use crate::faults::crash_point::{CrashKind, CrashPoint};
 use crate::plan::Plan;
-use crate::plan::fault::{CrashKind, FaultSpec};
 use crate::plan::suite::Suite;
 use crate::trials::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
 use crate::trials::{Outcome, kinds};
@@ -37,7 +37,8 @@ pub(super) fn enumerate(
         let mut scope = enumeration.executor.scope();
         // Attempts that were repeated do not count.
         scope.not_checked = tally.not_checked().into_iter().cloned().collect();
-        if matches!(&suite.faults[0], FaultSpec::CrashPoint(it) if it.by == Some(CrashKind::Kill)) {
+        if suite.faults[0].options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::Kill))
+        {
             scope.not_checked.push(
                 "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
             );

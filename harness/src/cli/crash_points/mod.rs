@@ -18,8 +18,9 @@ use super::result::{Reporter, ResultOptions, WaiveOption};
 use super::snapshot::{Form, Origin, SnapshotOptions};
 use super::{Failure, command_name, print_error};
 use crate::cluster::network_mode::NetworkMode;
+use crate::faults::crash_point::{CrashKind, CrashPoint, CrashPointSpec};
 use crate::plan::Plan;
-use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
+use crate::plan::fault::{AtOnce, FaultSpec, FilePattern};
 use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
 use crate::plan::words::duration_or_seconds;
 use crate::trials::crash_points::live::Enumeration;
@@ -162,10 +163,7 @@ impl CrashPointsArguments {
     fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
         let mut suite = load_suite(name)?;
         suite.waive.extend_from_slice(&self.waive.waivers);
-        let own = suite.faults.drain(..).find_map(|fault| match fault {
-            FaultSpec::CrashPoint(spec) => Some(spec),
-            _ => None,
-        });
+        let own = suite.faults.drain(..).find_map(|fault| fault.options::<CrashPoint>().cloned());
         let lasting = Duration::from_secs(2);
         let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
         spec.prefer_rare = false;
@@ -180,7 +178,7 @@ impl CrashPointsArguments {
         spec.lasting = self.window.unwrap_or(spec.lasting);
         (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
         suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
-        (suite.faults, suite.found_by) = (vec![FaultSpec::CrashPoint(spec.clone())], None);
+        (suite.faults, suite.found_by) = (vec![FaultSpec::new::<CrashPoint>(spec.clone())], None);
         // A crash may come at any time, so the files of the first start need their fsync too.
         suite.cluster.settle.get_or_insert(false);
         suite.must_recover = suite.expects_recovery();

@@ -4,8 +4,8 @@ use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use serde_json::{Value, json};
 
-use crate::faults::registry;
 use crate::plan::fault::selector::{Selector, State};
+use crate::plan::registry;
 use crate::run::nemesis::control::ALL_FAULTS;
 
 /// Returns the step for a `call` to a cluster of these `nodes`.
@@ -48,7 +48,7 @@ fn parse_event(event: &str, words: &[String]) -> Result<Value> {
 }
 
 fn parse_fault(kind: &str, words: &[String], nodes: &[String]) -> Result<Value> {
-    let fault = registry::named(kind).with_context(|| {
+    let fault = registry::fault(kind).with_context(|| {
         format!(
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )

@@ -20,10 +20,9 @@ pub use sandbox::network::{fabric, relays};
 
 use crate::cluster::hosts::{Agent, Hosts};
 use crate::plan::Plan;
-use crate::plan::fault::FaultAct;
+use crate::plan::fault::Act;
 use crate::plan::fault::Tag;
 use crate::plan::fault::links::reach_clients;
-use crate::plan::fault::{Act, AnyFault};
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::seed::Seed;
@@ -50,9 +49,9 @@ pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
         !act.has(Tag::NeedsNamespaces),
         "`{}`{} needs network namespaces, not relays; see `schism doctor`",
         act.kind(),
-        if act.links().is_some_and(reach_clients) { " with `clients`" } else { "" }
+        if act.links.as_ref().is_some_and(reach_clients) { " with `clients`" } else { "" }
     );
-    let visible = act.impairment().map(relays::require_visible).transpose();
+    let visible = act.impairment.as_ref().map(relays::require_visible).transpose();
     visible.map(drop).with_context(|| format!("{name} would have no effect"))
 }
 

@@ -25,7 +25,7 @@ use crate::cluster::members::MemberState;
 use crate::cluster::probe::Probe;
 use crate::cluster::restarts::{PendingRestart, Shutdown};
 use crate::cluster::tasks::JoinSet;
-use crate::plan::targets::{ Launch};
+use crate::plan::targets::Launch;
 pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
 pub(crate) use shutdown::has_fatal_signal;

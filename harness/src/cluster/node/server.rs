@@ -10,8 +10,7 @@ use sandbox::process::output::PIPE_VARIABLE;
 use crate::cluster::instance::{Controls, Setup};
 use crate::cluster::probe::Probe;
 use crate::plan::Plan;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::{Act, FaultAct, Tag};
+use crate::plan::fault::{Act, Tag};
 use crate::plan::targets::Launch;
 
 /// Returns the setup of a node, with the clock and disk controls that `plan` needs.
@@ -55,7 +54,7 @@ pub(in crate::cluster) fn instance_setup(
         files: launch.files,
         controls,
         has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),
-        records_disk: acts().any(FaultAct::records_disk),
+        records_disk: acts().any(|act| act.records_disk),
         has_disk_faults: acts().any(Act::orders_disk),
     })
 }

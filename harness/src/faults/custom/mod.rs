@@ -5,8 +5,9 @@
 
 mod options;
 
-use std::any::TypeId;
+use std::marker::PhantomData;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use itertools::Itertools as _;
@@ -15,8 +16,9 @@ use tokio::time::timeout;
 
 use self::options::Options;
 use super::prelude::*;
-use super::registry::{self, Registered};
 use crate::cluster::Cluster;
+use crate::plan::registry;
+use crate::run::nemesis::fault::kind;
 
 /// A fault of your own. Suites can name it after [`register`].
 ///
@@ -114,33 +116,20 @@ impl Injection<'_> {
 ///
 /// *Panics* if the name is malformed, or belongs to another fault.
 pub fn register<T: CustomFault>() {
-    let (name, type_id) = (T::NAME, TypeId::of::<T>());
+    let name = T::NAME;
     let is_plain = name.chars().all(|it| matches!(it, 'a'..='z' | '0'..='9' | '-'));
     assert!(
         is_plain && name.starts_with(char::is_alphabetic),
         "the fault name `{name}` must be a lowercase letter, followed by letters, digits and `-`"
     );
-    let registered = registry::get_or_insert(Registered {
-        name,
-        requires: T::REQUIRES,
-        manual: Manual { kind: name, what: T::DESCRIPTION, ..Custom::MANUAL },
-        tags: if T::CUTS_LINKS { &[Tag::HoldsNodes, Tag::CutsLinks] } else { Custom::TAGS },
-        custom: Some(Custom {
-            type_id,
-            parse: |keys, at| Ok(Box::new(options::parse::<T>(keys, at)?)),
-        }),
-        ..Registered::of::<Custom>()
-    });
-    let owner = registered.custom.as_ref().map(|custom| custom.type_id);
-    assert!(owner == Some(type_id), "another fault is already named `{name}`");
+    registry::add_fault(kind::<Custom<T>>());
 }
 
 fault_options! {
     @open
     /// The keys of a custom fault in a suite.
     pub struct CustomSpec {
-        #[serde(skip)]
-        pub(super) name: &'static str,
+
         #[serde(flatten)]
         options: Options,
     }
@@ -149,8 +138,6 @@ fault_options! {
 /// A custom fault in a plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CustomAct {
-    #[serde(skip)]
-    pub(super) name: &'static str,
     nodes: Vec<String>,
     #[serde(flatten)]
     options: Options,
@@ -158,102 +145,92 @@ pub struct CustomAct {
 
 affects!(CustomAct.nodes);
 
-/// The type of a registered [`CustomFault`].
-pub(super) struct Custom {
-    type_id: TypeId,
-    parse: fn(&Options, &[Step]) -> Parsed,
-}
+/// Makes a [`Fault`] of a [`CustomFault`].
+struct Custom<T>(PhantomData<T>);
 
-type Parsed = Result<Box<dyn ErasedFault>, ValidationError>;
-
-fn parse(name: &str, options: &Options, at: &[Step]) -> Parsed {
-    let custom = registry::named(name).and_then(|fault| fault.custom.as_ref());
-    (custom.expect("the parser accepts only registered names").parse)(options, at)
-}
-
-impl Fault for Custom {
+impl<T: CustomFault> Fault for Custom<T> {
     type Options = CustomSpec;
     type Act = CustomAct;
+    type Nemesis = CustomNemesis<T>;
 
-    const MANUAL: Manual = Manual { kind: "", what: "", evidence: "", example: "" };
-    const TAGS: &[Tag] = &[Tag::HoldsNodes];
+    const INFO: FaultInfo = FaultInfo {
+        name: T::NAME,
+        about: T::DESCRIPTION,
+        requires: T::REQUIRES,
+        tags: if T::CUTS_LINKS { &[Tag::HoldsNodes, Tag::CutsLinks] } else { &[Tag::HoldsNodes] },
+        ..FaultInfo::DEFAULT
+    };
 
     fn validate(spec: &CustomSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
-        parse(spec.name, &spec.options, at)?;
-        Ok(())
+        options::parse::<T>(&spec.options, at).map(drop)
     }
 
-    fn draw(spec: &CustomSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let (name, options) = (spec.name, spec.options.clone());
+    fn draw(
+        spec: &CustomSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<CustomAct>> {
         spec.process()
-            .draw_group(scene, rng, |nodes| Act::Custom(CustomAct { name, nodes, options }))
+            .draw_group(scene, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
     fn validate_act(act: &CustomAct, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
-        parse(act.name, &act.options, at).map(drop)
+        options::parse::<T>(&act.options, at).map(drop)
     }
 
-    fn describe(act: &CustomAct) -> String {
+    fn describe_act(act: &CustomAct) -> ActInfo {
         let options = act.options.iter().map(|(key, value)| format!("{key}={value}"));
-        act.nodes.iter().cloned().chain(options).join(" ")
+        ActInfo::new(act, act.nodes.iter().cloned().chain(options).join(" "))
     }
 
-    fn action(act: CustomAct) -> impl Executable {
-        CustomAction { act, fault: None }
+    fn nemesis(act: CustomAct) -> CustomNemesis<T> {
+        CustomNemesis { act, fault: None }
     }
 }
 
-#[derive(Clone, Copy)]
-enum Method {
-    Inject,
-    Heal,
+struct CustomNemesis<T> {
+    act: CustomAct,
+    /// `None` unless the fault was injected.
+    fault: Option<T>,
 }
 
-/// A [`CustomFault`] as a trait object.
-#[async_trait]
-trait ErasedFault: Send {
-    async fn call(&mut self, method: Method, injection: Injection<'_>) -> Result<Evidence>;
-}
-
-#[async_trait]
-impl<T: CustomFault> ErasedFault for T {
-    async fn call(&mut self, method: Method, injection: Injection<'_>) -> Result<Evidence> {
-        let limit = injection.cluster.timeouts.startup();
-        let (verb, result) = match method {
-            Method::Inject => ("inject", timeout(limit, self.inject(injection)).await),
-            Method::Heal => ("heal", timeout(limit, self.heal(injection)).await),
-        };
-        let result = result.context("it took longer than `timeouts.startup`").flatten();
+impl<T: CustomFault> CustomNemesis<T> {
+    /// Awaits a `call` of the user's method `verb` for at most `limit`.
+    async fn bounded(
+        verb: &str,
+        limit: Duration,
+        call: impl Future<Output = Result<Evidence>>,
+    ) -> Result<Evidence> {
+        let result =
+            timeout(limit, call).await.context("it took longer than `timeouts.startup`").flatten();
         result.with_context(|| format!("failed to {verb} the fault `{}`", T::NAME))
     }
 }
 
-struct CustomAction {
-    act: CustomAct,
-    /// `None` unless the fault was injected.
-    fault: Option<Box<dyn ErasedFault>>,
-}
-
 #[async_trait]
-impl FaultAction for CustomAction {
+impl<T: CustomFault> FaultAction for CustomNemesis<T> {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let CustomAct { name, nodes, options } = &mut self.act;
+        let CustomAct { nodes, options } = &mut self.act;
         nodes.retain(|node| cx.cluster.is_running(node));
         if nodes.is_empty() {
             cx.evidence.note("nodes", NOT_RUNNING);
             return Ok(());
         }
-        let fault = parse(name, options, &[(*name).into()]).map_err(|it| anyhow!("{it}"))?;
+        let fault = options::parse(options, &[T::NAME.into()]).map_err(|it| anyhow!("{it}"))?;
+        let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes, cluster: cx.cluster };
-        cx.evidence.merge(self.fault.insert(fault).call(Method::Inject, injection).await?);
+        cx.evidence.merge(
+            Self::bounded("inject", limit, self.fault.insert(fault).inject(injection)).await?,
+        );
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let Some(mut fault) = self.fault.take() else { return Ok(Healed::Over) };
         let mut nodes = self.act.nodes.clone();
+        let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes: &nodes, cluster: cx.cluster };
-        let result = fault.call(Method::Heal, injection).await;
+        let result = Self::bounded("heal", limit, fault.heal(injection)).await;
         cx.cluster.links().heal(cx.fault)?;
         cx.evidence.merge(result?);
         nodes.retain(|node| cx.cluster.is_running(node));

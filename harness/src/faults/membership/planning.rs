@@ -71,12 +71,12 @@ pub(crate) fn meets_change(scene: &Scene<'_>) -> bool {
 }
 
 /// Draws one change. `act` gets the `named` nodes, or all, in a random order.
-pub(crate) fn draw_change(
+pub(crate) fn draw_change<A>(
     named: &[String],
     scene: &Scene<'_>,
     rng: &mut ChaCha8Rng,
-    act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> Act,
-) -> Vec<TimedAct> {
+    act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
+) -> Vec<TimedAct<A>> {
     if meets_change(scene) {
         return Vec::new();
     }

@@ -47,10 +47,8 @@ impl ReconfigureSpec {
     /// Returns the configuration that this fault changes. If the suite gives fixed times, that is
     /// the one the earlier changes lead to, otherwise the initial one.
     fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
-        let others = suite.faults.iter().filter_map(|fault| match fault {
-            FaultSpec::Reconfigure(spec) if spec.at.is_some() && spec.at < self.at => Some(spec),
-            _ => None,
-        });
+        let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
+        let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
         let mut before: Vec<&ReconfigureSpec> = others.collect();
         before.sort_by_key(|spec| spec.at);
         let initial = Configuration::initial(suite);
@@ -58,10 +56,8 @@ impl ReconfigureSpec {
     }
 }
 
-affects!(Reconfiguration.nodes);
-
 /// A change of the configuration.
-pub(super) struct Reconfigure {
+pub(crate) struct Reconfigure {
     change: Reconfiguration,
     /// The members of the cluster when the fault began.
     members: Vec<String>,
@@ -76,25 +72,28 @@ pub(super) struct Reconfigure {
 impl Fault for Reconfigure {
     type Options = ReconfigureSpec;
     type Act = Reconfiguration;
+    type Nemesis = Reconfigure;
 
-    const MANUAL: Manual = Manual {
-        kind: "reconfigure",
-        what: "All nodes are shut down, and restarted with their data with other quorums or \
+    const INFO: FaultInfo = FaultInfo {
+        name: "reconfigure",
+        about: "All nodes are shut down, and restarted with their data with other quorums or \
             weights. Changes add up, and the last configuration stays. No change begins \
             before nodes have caught up with the one before it.",
         evidence: "the exit status of each process, whether each node has since shown the replica \
             sets of the new configuration, and time to catch up. Replica sets do not show r \
             and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
+        requires: &[Capability::Placement],
+        selects: Selects::Nothing(
+            "has no effect, because all nodes must get the same configuration",
+        ),
+        tags: &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers],
+        offers: &[
+            ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
+            ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
+        ],
+        ..FaultInfo::DEFAULT
     };
-    const REQUIRES: &[Capability] = &[Capability::Placement];
-    const SELECTS: Selects =
-        Selects::Nothing("has no effect, because all nodes must get the same configuration");
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers];
-    const OFFERS: &[Offer] = &[
-        ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
-        ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
-    ];
 
     fn validate(spec: &ReconfigureSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         let ReconfigureSpec { keyspaces, weights, .. } = spec;
@@ -128,12 +127,16 @@ impl Fault for Reconfigure {
 
     /// Returns nothing if another fault holds a node, or if this change would make a change planned
     /// before impossible.
-    fn draw(spec: &ReconfigureSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &ReconfigureSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(scene, rng).is_empty() {
             return Vec::new();
         }
-        let timed = scene.whole(Act::Reconfigure(spec.change(scene.suite)));
-        let (at, act) = (scene.window.at, timed.act.clone());
+        let timed = scene.whole(spec.change(scene.suite));
+        let (at, act) = (scene.window.at, Act::new::<Self>(timed.act.clone()));
         let lasting = timed.lasting;
         let this = PlannedFault {
             fault: 0,
@@ -168,19 +171,15 @@ impl Fault for Reconfigure {
         validate_weights(suite, &act.weights, &below("weights"))
     }
 
-    fn affects_any(_: &ReconfigureSpec) -> bool {
-        false
+    fn describe_options(_: &ReconfigureSpec) -> OptionsInfo {
+        OptionsInfo { affects_any: Some(false), ..OptionsInfo::default() }
     }
 
-    fn reconfiguration(act: &Reconfiguration) -> Option<&Reconfiguration> {
-        Some(act)
+    fn describe_act(act: &Reconfiguration) -> ActInfo {
+        ActInfo { reconfiguration: Some(act.clone()), ..ActInfo::new(act, act.to_string()) }
     }
 
-    fn describe(act: &Reconfiguration) -> String {
-        act.to_string()
-    }
-
-    fn action(change: Reconfiguration) -> impl Executable {
+    fn nemesis(change: Reconfiguration) -> Reconfigure {
         Reconfigure { change, members: Vec::new(), stopped: Vec::new(), next: None, adoption: None }
     }
 }

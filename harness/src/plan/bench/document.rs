@@ -8,7 +8,7 @@ use serde_yaml::with::singleton_map_recursive;
 use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
-use crate::plan::fault::{FaultOptions as _, FaultSpec};
+use crate::plan::fault::FaultSpec;
 use crate::plan::suite::store_options::Bug;
 use crate::plan::suite::{
     ClusterSpec, DURATION_MAX, Phases, Suite, Timeouts, ValidationError, steps, validate_cluster,

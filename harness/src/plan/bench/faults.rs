@@ -9,7 +9,6 @@ use anyhow::{Result, bail, ensure};
 
 use super::Benchmark;
 use crate::plan::Plan;
-use crate::plan::fault::FaultAct as _;
 use crate::plan::scenario::{ScenarioStep, Trigger};
 use crate::plan::suite::{Phases, ValidationError, steps};
 

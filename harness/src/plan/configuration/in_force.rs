@@ -6,7 +6,6 @@ use checker::{FaultWindow, History};
 
 use super::{Configuration, InvalidConfiguration, Reconfiguration};
 use crate::plan::Plan;
-use crate::plan::fault::FaultAct;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Suite;
 
@@ -25,7 +24,7 @@ pub(crate) fn sequence(
     for (index, fault) in faults.iter().enumerate() {
         let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
         let of_steps = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
-        let all = of_steps.chain(fault.act.reconfiguration().cloned());
+        let all = of_steps.chain(fault.act.reconfiguration.as_ref().cloned());
         changes.extend(all.map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
@@ -62,7 +61,7 @@ pub(crate) fn at_end(plan: &Plan, history: &History) -> Configuration {
     let changes = windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
             scenario = planned.act.scenario().or(scenario);
-            return planned.act.reconfiguration().cloned();
+            return planned.act.reconfiguration.as_ref().cloned();
         }
         let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
         scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)

@@ -52,7 +52,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use crate::plan::Plan;
-    use crate::plan::fault::{AnyFault, FaultAct, Tag};
+    use crate::plan::fault::Tag;
     use crate::plan::suite::smoke_with;
 
     fn plans(fault: &str) -> impl Iterator<Item = Plan> {
@@ -70,7 +70,7 @@ mod tests {
             for (direction, sends) in [("outbound", true), ("inbound", false)] {
                 for plan in plans(&format!("partition: {{ {selection}, direction: {direction} }}"))
                 {
-                    let links = plan.faults[0].act.links().unwrap();
+                    let links = plan.faults[0].act.links.as_ref().unwrap();
                     assert_eq!(links.pairs().any(|(from, _)| from == "n2"), sends, "{links}");
                     assert_eq!(links.pairs().any(|(_, to)| to == "n2"), !sends, "{links}");
                 }
@@ -94,7 +94,7 @@ mod tests {
                 [expected.to_owned()].into()
             );
             assert!(acts[0].has(Tag::BlocksClients) && acts[0].has(Tag::NeedsNamespaces));
-            assert!(acts[0].nodes().iter().all(|node| node.starts_with('n')));
+            assert!(acts[0].nodes.iter().all(|node| node.starts_with('n')));
         }
     }
 

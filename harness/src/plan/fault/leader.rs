@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::selector::{Bindings, Selector, State, leader_role, require_leader};
-use super::{Act, FaultAct, FaultOptions, FaultSpec, ProcessSpec};
+use super::{Act, FaultSpec, ProcessSpec};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{Step, Suite, ValidationError};
 
@@ -99,7 +99,7 @@ impl FaultSpec {
 impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
     pub(crate) fn foremost(&self) -> Option<String> {
-        let Some(grudge) = self.links() else { return self.nodes().into_iter().next() };
+        let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
         super::links::most_affected(grudge).map(str::to_owned)
     }
 }
@@ -154,7 +154,6 @@ mod tests {
 
     use super::*;
     use crate::plan::Plan;
-    use crate::plan::fault::CorruptionAct;
 
     fn suite(faults: &str) -> Result<Suite, String> {
         let text = format!(
@@ -178,10 +177,12 @@ mod tests {
             for leader in plan.suite.node_names() {
                 let aimed = fault.aimed_at(&leader);
                 match &aimed.act {
-                    Act::Wipe(node) | Act::Corruption(CorruptionAct { node, .. }) => {
-                        assert_eq!(*node, leader);
+                    act if matches!(act.kind(), "wipe" | "corruption") => {
+                        assert_eq!(act.nodes, [leader.as_str()])
                     }
-                    Act::Kill(nodes) => assert!(nodes.contains(&leader) && nodes.len() == 2),
+                    act if act.kind() == "kill" => {
+                        assert!(act.nodes.contains(&leader) && act.nodes.len() == 2)
+                    }
                     act => {
                         let sides = act.sides().expect("halves");
                         let minority =

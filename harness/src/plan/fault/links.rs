@@ -8,8 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::direction::Direction;
 use super::{ProcessSpec, Scene};
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultAct;
 use crate::plan::grudge::Grudge;
 use crate::plan::impairment::Impairment;
 use crate::plan::shuffled;
@@ -311,14 +309,6 @@ pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
         _ if node == other => one.to_owned(),
         _ => node.to_owned(),
     }
-}
-
-/// Returns the lists of selectors of a fault with `nodes` and `groups`.
-pub(crate) fn link_selectors<'a>(
-    nodes: &'a mut Vec<String>,
-    groups: &'a mut [Vec<String>],
-) -> Vec<(&'static str, &'a mut Vec<String>)> {
-    [("nodes", nodes)].into_iter().chain(groups.iter_mut().map(|it| ("groups", it))).collect()
 }
 
 fn groups_are_apart(

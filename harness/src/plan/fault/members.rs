@@ -11,8 +11,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::configuration::Weights;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultAct;
 use crate::plan::schedule::PlannedFault;
 
 /// The members of a cluster at some time of a run.
@@ -83,8 +81,8 @@ impl PlannedFault {
             now.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
         let mut act = self.act.clone();
         for spare in now.spares.keys() {
-            let own = if act.changes_members() { act.subjects().to_vec() } else { act.nodes() };
-            let links = act.links();
+            let own = if act.changes_members() { act.subjects.to_vec() } else { act.nodes.clone() };
+            let links = act.links.as_ref();
             let is_member = |node: &str| !now.spares.contains_key(node);
             let is_idle =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
@@ -119,8 +117,11 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::faults::{
+        lose_datacentre::LostDatacentre, replace::Replacement, reweigh::Reweighing,
+    };
     use crate::plan::Plan;
-    use crate::plan::fault::{Act, LostDatacentre, Replacement, Reweighing};
+    use crate::plan::fault::Act;
     use crate::plan::grudge::Grudge;
     use crate::plan::suite::smoke_with;
 
@@ -147,12 +148,24 @@ mod tests {
     #[test]
     fn the_first_node_is_chosen_for_which_the_change_is_possible() {
         let all = || names(&["n1", "n2", "n3", "n4", "n5"]);
-        let reweigh = |weight| Act::Reweigh(Reweighing { nodes: all(), weight });
-        assert_eq!(chosen(&Act::Join(all()), &now()), "n5");
-        assert_eq!(chosen(&Act::Leave(all()), &now()), "n4", "three replicas need n1, n2 and n3");
-        assert_eq!(chosen(&Act::Remove(all()), &now()), "n4");
+        let reweigh = |weight| {
+            Act::new::<crate::faults::reweigh::Reweigh>(Reweighing { nodes: all(), weight })
+        };
+        assert_eq!(chosen(&Act::new::<crate::faults::join::Join>(all()), &now()), "n5");
         assert_eq!(
-            chosen(&Act::Replace(Replacement { lost: all(), by: all() }), &now()),
+            chosen(&Act::new::<crate::faults::leave::Leave>(all()), &now()),
+            "n4",
+            "three replicas need n1, n2 and n3"
+        );
+        assert_eq!(chosen(&Act::new::<crate::faults::remove::Remove>(all()), &now()), "n4");
+        assert_eq!(
+            chosen(
+                &Act::new::<crate::faults::replace::Replace>(Replacement {
+                    lost: all(),
+                    by: all()
+                }),
+                &now()
+            ),
             "n1 by n5"
         );
         assert_eq!(chosen(&reweigh(1), &now()), "n3 weight=1");
@@ -163,23 +176,42 @@ mod tests {
     fn a_change_that_is_impossible_now_says_why() {
         let all = || names(&["n1", "n2"]);
         let busy = Membership { busy: all().into_iter().collect(), ..now() };
-        assert_eq!(chosen(&Act::Join(all()), &now()), "there is no spare node");
-        assert_eq!(chosen(&Act::Leave(all()), &busy), "no member can leave now");
-        assert_eq!(chosen(&Act::Remove(all()), &busy), "no member can be removed now");
-        let lost = Act::Replace(Replacement { lost: all(), by: names(&["n5"]) });
+        assert_eq!(
+            chosen(&Act::new::<crate::faults::join::Join>(all()), &now()),
+            "there is no spare node"
+        );
+        assert_eq!(
+            chosen(&Act::new::<crate::faults::leave::Leave>(all()), &busy),
+            "no member can leave now"
+        );
+        assert_eq!(
+            chosen(&Act::new::<crate::faults::remove::Remove>(all()), &busy),
+            "no member can be removed now"
+        );
+        let lost = Act::new::<crate::faults::replace::Replace>(Replacement {
+            lost: all(),
+            by: names(&["n5"]),
+        });
         assert_eq!(chosen(&lost, &busy), "no member can be lost now");
     }
 
     #[test]
     fn members_are_lost_only_if_a_majority_is_left() {
-        let lose =
-            |nodes| Act::LoseDatacentre(LostDatacentre { datacentre: "west".to_owned(), nodes });
+        let lose = |nodes| {
+            Act::new::<crate::faults::lose_datacentre::LoseDatacentre>(LostDatacentre {
+                datacentre: "west".to_owned(),
+                nodes,
+            })
+        };
         assert_eq!(chosen(&lose(names(&["n4", "n5"])), &now()), "west: n4 n5");
         assert!(
             chosen(&lose(names(&["n3", "n4"])), &now()).starts_with("2 of 4 members would be left")
         );
         let two = Membership { weights: now().weights.into_iter().take(2).collect(), ..now() };
-        let replace = Act::Replace(Replacement { lost: names(&["n1"]), by: names(&["n5"]) });
+        let replace = Act::new::<crate::faults::replace::Replace>(Replacement {
+            lost: names(&["n1"]),
+            by: names(&["n5"]),
+        });
         assert!(chosen(&replace, &two).starts_with("1 of 2 members would be left"));
     }
 
@@ -188,7 +220,9 @@ mod tests {
         let west = "west".to_owned();
         let datacentres = BTreeMap::from(["n3", "n5"].map(|node| (node.to_owned(), west.clone())));
         let now = |replicas| Membership { datacentres: datacentres.clone(), replicas, ..now() };
-        let replace = |lost| Act::Replace(Replacement { lost, by: names(&["n5"]) });
+        let replace = |lost| {
+            Act::new::<crate::faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) })
+        };
         assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");
         assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(2)), "n3 by n5");
         assert!(chosen(&replace(names(&["n1"])), &now(2)).contains("in another data centre"));
@@ -197,7 +231,9 @@ mod tests {
     #[test]
     fn a_spare_node_without_weight_replaces_only_a_member_that_could_leave() {
         let now = Membership { spares: Weights::from([("n5".to_owned(), 0)]), ..now() };
-        let replace = |lost| Act::Replace(Replacement { lost, by: names(&["n5"]) });
+        let replace = |lost| {
+            Act::new::<crate::faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) })
+        };
         assert_eq!(chosen(&replace(names(&["n1", "n4"])), &now), "n4 by n5");
         assert!(chosen(&replace(names(&["n1"])), &now).ends_with("would hold keys"));
     }
@@ -246,20 +282,28 @@ mod tests {
     #[test]
     fn a_member_that_a_later_fault_will_hold_is_not_hit_in_place_of_a_spare_node() {
         let hit = |kill_at_ms| {
-            let kill = planned(Act::Kill(names(&["n2"])), kill_at_ms);
-            planned(Act::Pause(names(&["n5"])), 0).among_members(&now(), &[kill]).act
+            let kill = planned(Act::new::<crate::faults::kill::Kill>(names(&["n2"])), kill_at_ms);
+            planned(Act::new::<crate::faults::pause::Pause>(names(&["n5"])), 0)
+                .among_members(&now(), &[kill])
+                .act
         };
-        assert_eq!(hit(999), Act::Pause(names(&["n3"])));
-        assert_eq!(hit(1000), Act::Pause(names(&["n2"])));
+        assert_eq!(hit(999), Act::new::<crate::faults::pause::Pause>(names(&["n3"])));
+        assert_eq!(hit(1000), Act::new::<crate::faults::pause::Pause>(names(&["n2"])));
     }
 
     #[test]
     fn a_fault_of_a_spare_node_hits_a_member_in_its_place() {
         let hit = |act| planned(act, 0).among_members(&now(), &[]).act.to_string();
-        assert_eq!(hit(Act::Kill(names(&["n1", "n5"]))), "n1 n3", "n1 is killed already");
-        assert_eq!(hit(Act::Wipe("n2".to_owned())), "n2");
+        assert_eq!(
+            hit(Act::new::<crate::faults::kill::Kill>(names(&["n1", "n5"]))),
+            "n1 n3",
+            "n1 is killed already"
+        );
+        assert_eq!(hit(Act::new::<crate::faults::wipe::Wipe>("n2".to_owned())), "n2");
         let all = names(&["n1", "n2", "n3", "n4", "n5"]);
-        let cut_off = |node: &str| hit(Act::Partition(Grudge::isolate(node, &all)));
+        let cut_off = |node: &str| {
+            hit(Act::new::<crate::faults::partition::Partition>(Grudge::isolate(node, &all)))
+        };
         assert_eq!(cut_off("n5"), "n1 n3 n4 n5 | n2");
         assert_eq!(cut_off("n4"), "n1 n2 n3 n5 | n4", "n5 is only on one side");
     }

@@ -1,18 +1,26 @@
 //! What all faults share in planning: their schedule, and the choice of nodes and links.
 //!
 //! ```text
-//! FaultSpec (suite) -draw(seed)-> Act (plan) -> run::fault::FaultAction
+//! FaultSpec (suite) -draw(seed)-> Act (plan) -> Nemesis (run)
 //! ```
 //!
-//! An [`Act`] is plain data that is written to the plan. Each kind of fault is a module of `faults`.
+//! An [`Act`] is plain data that is written to the plan. Each kind of fault implements [`Fault`], and
+//! the registry knows it by its name.
 
+mod act;
+mod affected;
+mod catalogue;
+mod definition;
 pub(crate) mod direction;
-mod interface;
+mod info;
+mod kind;
 mod leader;
 pub(crate) mod links;
 pub(crate) mod members;
 mod pace;
+mod schema;
 pub(crate) mod selector;
+mod spec;
 mod victims;
 
 use std::time::Duration;
@@ -26,10 +34,17 @@ pub(crate) use sandbox::disk::{Breakpoint, CorruptionMode};
 pub use sandbox::disk::{Decay, FileOperation, FilePattern, Point};
 pub use victims::{AtOnce, ProcessSpec};
 
-pub use crate::faults::registry::data::*;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Suite;
-pub(crate) use interface::{AnyFault, FaultAct, FaultOptions, Tag};
+pub use act::Act;
+pub use affected::Affected;
+pub(crate) use affected::affects;
+pub use catalogue::{Entry, Parameter, catalogue};
+pub use definition::{Fault, PlanData};
+pub use info::{ActInfo, Aim, FaultInfo, Offer, OptionsInfo, Selects, Tag};
+pub use kind::FaultKind;
+pub use spec::FaultSpec;
+
 pub(crate) use leader::BoundSpec;
 
 /// The context in which a fault is drawn.
@@ -44,8 +59,8 @@ pub(crate) struct Scene<'a> {
 }
 
 /// An act with its time within the window it was drawn for.
-pub(crate) struct TimedAct {
+pub(crate) struct TimedAct<A = Act> {
     pub(crate) after: Duration,
     pub(crate) lasting: Duration,
-    pub(crate) act: Act,
+    pub(crate) act: A,
 }

@@ -19,12 +19,18 @@ const ROUND_MIN: Duration = Duration::from_millis(10);
 
 /// Declares the options of a fault: its own keys, and those that select its nodes and times.
 ///
-/// With `flatten` of serde, errors would lose their line and column.
+/// If one of its own keys selects nodes, name it after the struct: `selector: peers` for a list, or
+/// `selectors: groups` for a list of lists. With `flatten` of serde, errors would lose their line and column.
 macro_rules! fault_options {
-    ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
-        fault_options! { @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } }
+    ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* } $($selectors:tt)*) => {
+        $crate::plan::fault::fault_options! {
+            @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } $($selectors)*
+        }
     };
-    (@open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
+    (
+        @open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }
+        $(selector: $list:ident)? $(selectors: $lists:ident)?
+    ) => {
         #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(rename_all = "kebab-case")]
         $(#[$about])*
@@ -65,8 +71,9 @@ macro_rules! fault_options {
         }
 
         impl $crate::plan::fault::CommonOptions for $name {
-            fn nodes_mut(&mut self) -> &mut Vec<String> {
-                &mut self.nodes
+            fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+                let all = [("nodes", &mut self.nodes) $(, (stringify!($list), &mut self.$list))?].into_iter();
+                all$(.chain(self.$lists.iter_mut().map(|it| (stringify!($lists), it))))?.collect()
             }
 
             fn set_pace(&mut self, pace: $crate::plan::fault::Pace) {
@@ -87,13 +94,15 @@ macro_rules! fault_options {
 pub(crate) use fault_options;
 
 /// The keys that every fault has.
-pub(crate) trait CommonOptions {
+pub trait CommonOptions: std::fmt::Debug {
+    /// Returns the times.
     fn pace(&self) -> Pace;
 
     /// Sets the times, and keeps `after-operations`.
     fn set_pace(&mut self, pace: Pace);
 
-    fn nodes_mut(&mut self) -> &mut Vec<String>;
+    /// Returns each list of selectors with its key, `nodes` first.
+    fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
 
     /// Returns only these keys.
     fn process(&self) -> super::ProcessSpec;

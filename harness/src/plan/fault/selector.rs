@@ -5,7 +5,7 @@
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
-use super::{FaultOptions, FaultSpec};
+use super::FaultSpec;
 use crate::plan::suite::{Step, Suite, ValidationError, lacks};
 use crate::plan::targets::Capability;
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::pace::Window;
 use super::pace::fault_options;
-use super::{Act, Pace, Scene, TimedAct};
+use super::{Pace, Scene, TimedAct};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::shuffled;
 use crate::plan::suite::{Step, Suite, ValidationError};
@@ -72,12 +72,12 @@ impl ProcessSpec {
     }
 
     /// Draws an act on several nodes at once.
-    pub(crate) fn draw_group(
+    pub(crate) fn draw_group<A>(
         &self,
         scene: &Scene<'_>,
         rng: &mut ChaCha8Rng,
-        act: impl FnOnce(Vec<String>) -> Act,
-    ) -> Vec<TimedAct> {
+        act: impl FnOnce(Vec<String>) -> A,
+    ) -> Vec<TimedAct<A>> {
         let victims = self.victims(scene, rng);
         if victims.is_empty() { Vec::new() } else { vec![scene.whole(act(victims))] }
     }
@@ -87,9 +87,8 @@ impl ProcessSpec {
         &self,
         scene: &Scene<'_>,
         rng: &mut ChaCha8Rng,
-        act: fn(String) -> Act,
-    ) -> Vec<TimedAct> {
-        self.victims(scene, rng).into_iter().map(|node| scene.whole(act(node))).collect()
+    ) -> Vec<TimedAct<String>> {
+        self.victims(scene, rng).into_iter().map(|node| scene.whole(node)).collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
@@ -120,7 +119,7 @@ impl Scene<'_> {
     }
 
     /// Returns `act` with a duration that fills the window.
-    pub(crate) fn whole(&self, act: Act) -> TimedAct {
+    pub(crate) fn whole<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 

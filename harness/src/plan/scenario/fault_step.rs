@@ -10,9 +10,7 @@ use serde_json::{Value, json};
 
 use crate::plan::configuration::Reconfiguration;
 use crate::plan::fault::selector::{Bindings, Selector, State, refers_to_leader};
-use crate::plan::fault::{
-    AnyFault, FaultAct, FaultOptions, FaultSpec, Scene, Tag, TimedAct, Window,
-};
+use crate::plan::fault::{FaultSpec, Scene, Tag, TimedAct, Window};
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, ValidationError};
 
@@ -126,7 +124,7 @@ impl FaultStep {
             return None;
         }
         let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
-        acts.first()?.act.reconfiguration().cloned()
+        acts.first()?.act.reconfiguration.as_ref().cloned()
     }
 
     /// Draws the acts with the nodes of one round.

@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::{ScenarioAct, ScenarioStep};
 use crate::plan::Plan;
+use crate::plan::fault::Tag;
 use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{AnyFault, FaultAct, Tag};
 use crate::plan::suite::{DURATION_MAX, Suite, ValidationError};
 use crate::plan::through_yaml::parse_entry;
 
@@ -70,8 +70,7 @@ impl Plan {
     /// fault, an empty scenario, which gets the same seed as that of [`Recording::to_suite`].
     pub(crate) fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
-        plan.faults[0].act.scenario_mut().expect("the only entry is a scenario").live_tags =
-            Some(tags);
+        plan.faults[0].act.edit::<super::Scenario>(|it| it.live_tags = Some(tags));
         plan
     }
 

@@ -4,6 +4,7 @@
 //! The run binds the names to nodes at the start of each round.
 
 mod description;
+mod entry;
 mod fault_step;
 pub(crate) mod live;
 mod validate;
@@ -17,9 +18,9 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::entry::Scenario;
 pub(crate) use self::fault_step::FaultStep;
 pub(crate) use self::validate::{validate, validate_step};
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::selector::{self, Bindings, Selector};
 use crate::plan::fault::{FilePattern, Tag};
 use crate::plan::schema::values::{DurationText, Selectors};
@@ -58,12 +59,6 @@ pub struct ScenarioAct {
     /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
     #[serde(skip)]
     pub(crate) live_tags: Option<Vec<Tag>>,
-}
-
-impl ScenarioAct {
-    pub(crate) fn is_prepared_for(&self, tag: Tag) -> bool {
-        self.live_tags.as_ref().is_some_and(|it| it.contains(&tag))
-    }
 }
 
 /// One step of a scenario.
@@ -195,10 +190,13 @@ impl ScenarioStep {
         matches!(self, ScenarioStep::Await(_) | ScenarioStep::Sleep(_) | ScenarioStep::SleepUpTo(_))
     }
 
-    pub(crate) fn has(&self, tag: Tag) -> bool {
-        let watches_files = matches!(self, ScenarioStep::Await(Trigger::File { .. }));
-        watches_files && tag == Tag::InterceptsDisk
-            || self.fault().is_some_and(|it| it.spec.has(tag))
+    /// Returns the tags that it adds to its scenario.
+    pub(crate) fn tags(&self) -> Vec<Tag> {
+        match self {
+            ScenarioStep::Start(fault) => fault.spec.tags(),
+            ScenarioStep::Await(Trigger::File { .. }) => vec![Tag::InterceptsDisk],
+            _ => Vec::new(),
+        }
     }
 
     pub(crate) fn selector_words(&self) -> Vec<String> {

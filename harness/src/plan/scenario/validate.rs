@@ -3,8 +3,8 @@
 use regex_lite::Regex;
 
 use super::{ScenarioStep, Trigger};
+use crate::plan::fault::Tag;
 use crate::plan::fault::selector::{Bindings, require_leader};
-use crate::plan::fault::{AnyFault, Tag};
 use crate::plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
 use crate::plan::targets::Capability;
 

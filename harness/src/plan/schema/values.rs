@@ -8,7 +8,6 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::plan::configuration::WEIGHT_MAX;
 
-
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
         pub(crate) struct $name;

@@ -29,11 +29,8 @@ impl std::error::Error for SuiteError {}
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
     pub(crate) fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
-        let message = error.to_string();
-        let location = error.location().map(|at| (at.line(), at.column()));
-        let (line, column) = location.or_else(|| position_in(&message)).unwrap_or((1, 1));
-        // The snippet shows the position, so it is removed from the message.
-        let message = message.rsplit_once(" at line ").map_or(message.as_str(), |(head, _)| head);
+        let (message, position) = super::parser_error::split(error);
+        let (line, column) = position.unwrap_or((1, 1));
         let help = if indented_by_tab(text, line) {
             Some("indent with spaces: YAML does not allow tabs")
         } else {
@@ -44,7 +41,7 @@ impl SuiteError {
             text: text.to_owned(),
             line,
             column,
-            message: in_plain_words(message),
+            message: in_plain_words(&message),
             help: help.map(str::to_owned),
         }
     }
@@ -82,12 +79,6 @@ impl SuiteError {
     pub fn column(&self) -> usize {
         self.column
     }
-}
-
-/// Returns the line and the column with which `message` ends.
-fn position_in(message: &str) -> Option<(usize, usize)> {
-    let (line, column) = message.rsplit_once(" at line ")?.1.split_once(" column ")?;
-    Some((line.parse().ok()?, column.parse().ok()?))
 }
 
 fn indented_by_tab(text: &str, line: usize) -> bool {

@@ -30,6 +30,7 @@ pub(crate) mod known_failures;
 mod local_reads;
 mod locate;
 mod parse;
+pub(crate) mod parser_error;
 mod placement;
 mod quorums;
 mod rate;
@@ -52,7 +53,6 @@ use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::WorkloadSpec;
 
 use crate::plan::configuration::Weights;
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::impairment::Impairment;
 use crate::plan::scale::Policy;

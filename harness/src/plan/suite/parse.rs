@@ -3,7 +3,6 @@
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
 use super::{Suite, SuiteError, ValidationError, known_failures, local_reads, validate};
-use crate::plan::fault::FaultOptions;
 use crate::plan::references;
 
 impl Suite {

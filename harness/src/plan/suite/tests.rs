@@ -149,7 +149,9 @@ fn a_fault_that_could_not_do_what_it_says_is_refused() {
 fn a_wipe_is_read_and_refused_like_the_other_faults_of_processes() {
     let read = smoke().replacen("- kill: {", "- wipe: { nodes: [n2],", 1);
     let suite = Suite::parse("smoke.yaml", &read).expect("valid");
-    let FaultSpec::Wipe(spec) = &suite.faults[1] else { panic!("{:?}", suite.faults) };
+    let Some(spec) = suite.faults[1].options::<crate::faults::wipe::Wipe>() else {
+        panic!("{:?}", suite.faults)
+    };
     assert_eq!((spec.nodes.as_slice(), spec.lasting), (&["n2".to_owned()][..], one_second()));
     let refused = complaint("- kill: {", "- wipe: { nodes: [n9],");
     assert!(refused.contains("faults[1].wipe.nodes[0]: there is no node `n9`"), "{refused}");

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
-use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::fault::Tag;
 use crate::plan::schema::values::DurationText;
 use crate::plan::targets::Capability;
 

@@ -12,7 +12,6 @@ use super::{
     ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
     steps,
 };
-use crate::plan::fault::AnyFault;
 use crate::plan::suite::{NODES_MAX, known_datacentre};
 use crate::plan::targets::{Capability, fatal_patterns};
 

@@ -26,6 +26,7 @@ mod quorums;
 mod replicas;
 mod resolved;
 mod role;
+pub(crate) mod templates;
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -7,7 +7,7 @@ use checker::{Reason, Undecided};
 use results::bench::{Check, NodeShare, Period, Recording, Step};
 
 use crate::plan::bench::{Benchmark, Spike, Threshold};
-use crate::plan::fault::{AnyFault as _, Tag};
+use crate::plan::fault::Tag;
 
 /// A node must answer this part of its share at a rate that the cluster sustains, and else the second.
 const SHARE_MIN: f64 = 0.5;

@@ -26,7 +26,7 @@ use workloads::{OperationKind, Protocol, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
-use crate::plan::fault::{AnyFault as _, FaultAct as _, Tag};
+use crate::plan::fault::Tag;
 use crate::run::clients::local_reads;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.

@@ -27,7 +27,7 @@ use self::lanes::Unanswered;
 pub use self::lanes::{FinalReads, Unread};
 use self::rule::Rule;
 use self::shell::Reader as _;
-use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::fault::Tag;
 use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::run::clients::needs_all_replicas;
 use crate::run::supervisor::Supervisor;

@@ -10,7 +10,7 @@ use super::recording::describe;
 use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
 use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, AnyFault, FaultAct, FaultOptions, Scene, Tag, Window};
+use crate::plan::fault::{Act, Scene, Tag, Window};
 use crate::plan::schedule::PlannedFault;
 use crate::plan::seed::Seed;
 use crate::plan::targets::NodeGroup;
@@ -51,7 +51,7 @@ impl Nemesis {
         // If the change has to wait, the leader may be another one by then.
         self.leaders.remove(&(fault.spec, fault.at));
         let mut groups = cluster.groups.to_vec();
-        let rank = |group: &NodeGroup| bound.subjects().iter().position(|it| group.contains(it));
+        let rank = |group: &NodeGroup| bound.subjects.iter().position(|it| group.contains(it));
         groups.retain(|group| group.changes_members && rank(group).is_some());
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
@@ -163,7 +163,7 @@ impl Nemesis {
         let begun =
             self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
         let mut busy = self.claimed();
-        busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects().to_vec()));
+        busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.to_vec()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {
                 fault =

@@ -42,7 +42,7 @@ pub(crate) struct Outcome {
 impl Session {
     /// Whether the session, which has ended, had a fault with `tag`.
     pub(crate) fn has_started(&self, tag: Tag) -> bool {
-        self.outcome().recording.steps.iter().any(|it| it.has(tag))
+        self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
 
     pub(crate) fn outcome(&self) -> MutexGuard<'_, Outcome> {

@@ -4,7 +4,6 @@ use anyhow::Result;
 
 use super::Nemesis;
 use crate::cluster::Cluster;
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::Tag;
 use crate::run::nemesis::fault::Evidence;
 

@@ -8,7 +8,7 @@ use super::{ActiveFault, Nemesis};
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Standings, behind};
 use crate::cluster::tasks::spawn;
-use crate::plan::fault::{AnyFault, Tag};
+use crate::plan::fault::Tag;
 use crate::plan::schedule::PlannedFault;
 
 /// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.

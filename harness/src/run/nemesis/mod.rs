@@ -35,14 +35,10 @@ pub(crate) use self::scenario::live::LiveScenario;
 use crate::cluster::Cluster;
 use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
 use crate::cluster::tasks::JoinHandle;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultAct;
 use crate::plan::fault::{Act, Tag};
 use crate::plan::schedule::PlannedFault;
 use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::fault::{
-    Evidence, Executable, Execution, FaultAction, FaultContext, Healed, millis,
-};
+use crate::run::nemesis::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
 
 /// Interval between two checks whether the nodes that are waited for still run.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -329,10 +325,10 @@ impl Nemesis {
     }
 
     async fn inject(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
-        let action = match fault.act.clone().into_execution() {
-            Execution::Action(action) => action,
-            Execution::Scenario(act) => return self.begin_scenario(fault, act),
-        };
+        if let Some(scenario) = fault.act.scenario() {
+            return self.begin_scenario(fault, scenario.clone());
+        }
+        let action = fault::nemesis_of(&fault.act);
         let evidence = Evidence::default();
         let mut state = ActiveFault { fault: fault.clone(), action, evidence, started: Vec::new() };
         let (action, context) = state.on(cluster);

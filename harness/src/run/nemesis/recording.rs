@@ -68,7 +68,7 @@ pub(super) fn describe(fault: &PlannedFault) -> Fault {
         number: fault.fault,
         kind: Some(fault.act.kind().to_owned()),
         entry: Some(fault.spec as u64),
-        nodes: fault.act.nodes(),
+        nodes: fault.act.nodes.clone(),
         description: Some(fault.act.to_string()),
         sides: fault.act.sides().map(|sides| sides.iter().map(|it| owned(it)).collect()),
         evidence: None,

@@ -21,7 +21,6 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;
 use crate::cluster::members::survey;
-use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::Load;

@@ -11,7 +11,7 @@ use checker::Reason;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{EXTRA_OPERATIONS_MAX, Work};
-use crate::plan::fault::{AnyFault as _, Tag};
+use crate::plan::fault::Tag;
 use crate::plan::targets::Capability;
 use crate::run::GLANCE;
 use crate::run::clients::workers::Workers;

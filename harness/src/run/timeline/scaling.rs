@@ -14,7 +14,6 @@ use crate::cluster::Cluster;
 use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::Plan;
 use crate::plan::fault::Act;
-use crate::plan::fault::FaultAct;
 use crate::plan::scale::{Action, Decision, Meter, Observation, Scaler, Survey};
 use crate::plan::schedule::PlannedFault;
 use crate::run::nemesis::Nemesis;
@@ -117,8 +116,8 @@ impl Scaling {
     fn planned(&self, action: Action, at: Duration) -> PlannedFault {
         let nodes = self.nodes.clone();
         let act = match action {
-            Action::Grow => Act::resize(true, nodes),
-            _ => Act::resize(false, nodes.into_iter().rev().collect()),
+            Action::Grow => change("join", nodes),
+            _ => change("leave", nodes.into_iter().rev().collect()),
         };
         let (fault, spec, lasting) = (self.number, self.entry, PATIENCE);
         PlannedFault {
@@ -147,6 +146,12 @@ impl Scaling {
     }
 }
 
+/// Returns the act by which the first possible one of `candidates` joins or leaves.
+fn change(kind: &str, candidates: Vec<String>) -> Act {
+    let entry = serde_json::json!({ kind: candidates });
+    crate::plan::through_yaml::parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -160,8 +165,8 @@ mod tests {
         let mut nodes = plan.suite.node_names();
         let join = scaling.planned(Action::Grow, Duration::ZERO);
         assert!(plan.faults.iter().all(|fault| fault.fault < join.fault));
-        assert_eq!(join.act, Act::Join(nodes.clone()));
+        assert_eq!(join.act, change("join", nodes.clone()));
         nodes.reverse();
-        assert_eq!(scaling.planned(Action::Shrink, Duration::ZERO).act, Act::Leave(nodes));
+        assert_eq!(scaling.planned(Action::Shrink, Duration::ZERO).act, change("leave", nodes));
     }
 }

@@ -14,8 +14,8 @@ use workloads::{Login, LoginDriver, Protocol};
 use super::{BuiltIn, Definition};
 use crate::plan::Plan;
 use crate::plan::suite::{Suite, ValidationError, steps};
+use crate::plan::targets::templates::CLIENTS_DIRECTORY;
 use crate::plan::targets::{Description, LoginSpec, NodeContext};
-use crate::targets::templates::CLIENTS_DIRECTORY;
 
 /// Stands in where users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());

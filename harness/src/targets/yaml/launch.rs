@@ -10,7 +10,7 @@ use crate::cluster::http::Endpoint;
 use crate::plan::suite::{ValidationError, spread_replicas, steps};
 use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 
-use crate::targets::templates::{Templates, Variables};
+use crate::plan::targets::templates::{Templates, Variables};
 
 impl Definition {
     pub(super) fn templates(&self, variables: Variables) -> Templates {

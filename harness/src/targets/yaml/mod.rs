@@ -21,11 +21,10 @@ use tokio::net::TcpStream;
 use workloads::{Driver, Leadership, Protocol};
 
 pub(crate) use self::ready_made::for_role;
-pub(crate) use super::templates::{Addresses, Member, Templates, Variables};
+pub(crate) use crate::plan::targets::templates::{Addresses, Member, Templates, Variables};
 
 use crate::cluster::http;
 use crate::plan::Plan;
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::{NODES_MAX, Suite, ValidationError, steps};
 use crate::plan::targets::membership::MembershipApi;

@@ -151,8 +151,8 @@ impl Definition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    
-    use crate::targets::templates::{Member, Variables};
+
+    use crate::plan::targets::templates::{Member, Variables};
 
     fn target(yaml: &str) -> Definition {
         Definition::new(&serde_yaml::from_str(yaml).unwrap(), None).unwrap()

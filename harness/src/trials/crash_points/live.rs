@@ -17,8 +17,8 @@ use results::known::KnownOutcome;
 use results::{RunDirectory, Summary};
 use sandbox::disk::recording::Model;
 
+use crate::faults::crash_point::{CrashPoint, CrashPointAct};
 use crate::plan::Plan;
-use crate::plan::fault::{Act, CrashPointAct};
 use crate::run::progress::status_line;
 use crate::trials::executor::{Executor, LOG_INTERVAL};
 use crate::trials::{Outcome, read};
@@ -119,11 +119,10 @@ impl Enumeration {
         state: usize,
     ) -> Result<Trial> {
         let (mut plan, (nth, shape)) = (plan.clone(), point.unzip());
-        let Act::CrashPoint(act) = &mut plan.faults[0].act else {
-            unreachable!("the fault is a crash point")
-        };
-        (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
-        act.select_state(self.model, state);
+        plan.faults[0].act.edit::<CrashPoint>(|act| {
+            (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
+            act.select_state(self.model, state);
+        });
         let directory = self.home.join(format!("{}-{number}", plan.seed));
         // An earlier state of this point may have left a known failure.
         let directory = if directory.exists() {

@@ -14,11 +14,11 @@ use tokio::time::{Instant, sleep};
 
 use super::server::{Server, write_events};
 use crate::plan::fault::FaultSpec;
+use crate::plan::targets::templates::Templates;
 use crate::run::clients::workers::Workers;
 use crate::run::evidence::crash_state::{checks_durability, first_acknowledgement};
 use crate::run::history::clock::Clock;
 use crate::run::history::recorder::{Recorder, Tally};
-use crate::targets::templates::Templates;
 
 impl Server {
     pub(super) fn mounted(&mut self) -> Result<&MountedDisk> {
@@ -91,7 +91,12 @@ impl Server {
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
     async fn run_workload(&mut self, recorder: &Recorder, facts: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
-        let Some(FaultSpec::CrashPoint(spec)) = plan.suite.faults.first() else {
+        let Some(spec) = plan
+            .suite
+            .faults
+            .first()
+            .and_then(FaultSpec::options::<crate::faults::crash_point::CrashPoint>)
+        else {
             anyhow::bail!("the plan has no `crash-point`")
         };
         let workers = Workers::start_closed_loop(&plan, &self.session.clients, recorder).await;

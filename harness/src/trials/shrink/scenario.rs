@@ -13,7 +13,7 @@ use super::rates::Rate;
 use super::story::with_faults;
 use crate::plan::Plan;
 use crate::plan::fault::Act;
-use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct, ScenarioStep};
+use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
 use crate::plan::schedule::PlannedFault;
 
 /// The longest warm-up and recovery of a cut plan.
@@ -31,7 +31,7 @@ struct RecordedRound {
 }
 
 pub(super) fn scenario_of(fault: &PlannedFault) -> Option<&ScenarioAct> {
-    if let Act::Scenario(act) = &fault.act { Some(act) } else { None }
+    fault.act.scenario()
 }
 
 impl Search<'_> {
@@ -112,7 +112,7 @@ fn cuts(plan: &Plan, windows: &[FaultWindow], seen: u64) -> Vec<Plan> {
     for (lasting, number) in
         [(first, round.number), (short, round.number), (short, None), (short * 2, None)]
     {
-        let act = Act::Scenario(ScenarioAct { round: act.round.or(number), ..act.clone() });
+        let act = Act::new::<Scenario>(ScenarioAct { round: act.round.or(number), ..act.clone() });
         let (at, lasting) = (plan.suite.phases.warm_up.min(PHASE_MAX), lasting.min(fault.lasting));
         let mut cut = with_faults(
             plan.clone(),
@@ -145,12 +145,12 @@ fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], seen: u64) -> 
 /// Returns `plan` without a step of one of its scenarios, and without the step that stops it.
 fn without_step(plan: &Plan, fault: usize, index: usize) -> Plan {
     let mut plan = plan.clone();
-    if let Act::Scenario(ScenarioAct { steps, name, .. }) = &mut plan.faults[fault].act {
+    plan.faults[fault].act.edit::<Scenario>(|ScenarioAct { steps, name, .. }| {
         let stop = steps.remove(index).fault().map(|it| ScenarioStep::Stop(it.label.clone()));
         if let Some(distance) = steps[index..].iter().position(|it| Some(it) == stop.as_ref()) {
             steps.remove(index + distance);
         }
         "shrunk".clone_into(name);
-    }
+    });
     plan
 }

@@ -224,8 +224,7 @@ fn struck(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
         let end = window.recalled.or(window.end).map_or(at + planned.lasting, Duration::from_nanos);
         let lasting = whole(end.saturating_sub(at)).max(Duration::from_millis(1));
         // The duration of a scenario is a time limit, which a replay may need in full.
-        let lasting =
-            if matches!(planned.act, Act::Scenario(_)) { planned.lasting } else { lasting };
+        let lasting = if planned.act.scenario().is_some() { planned.lasting } else { lasting };
         Some(PlannedFault { at, lasting, after_operations: None, ..planned.clone() })
     });
     struck.collect()

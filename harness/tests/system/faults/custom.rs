@@ -154,7 +154,7 @@ fn a_plan_keeps_the_nodes_and_options_of_custom_faults() {
     register::<Touch>();
     register::<Named<0>>();
     let mut plan = Plan::resolve(Suite::parse("custom.yaml", SUITE).unwrap(), 1);
-    assert_eq!(plan.faults[0].act.nodes().len(), 2);
+    assert_eq!(plan.faults[0].act.nodes.len(), 2);
     assert!(plan.faults[1].leader.is_some());
     assert_eq!(Plan::parse("plan.yaml", &serde_yaml::to_string(&plan).unwrap()).unwrap(), plan);
     plan.suite.faults.clear();

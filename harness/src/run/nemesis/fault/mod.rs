@@ -5,12 +5,16 @@
 
 mod evidence;
 mod links;
+mod on_disk;
 
 use anyhow::Result;
 use async_trait::async_trait;
 
 use crate::cluster::Cluster;
-use crate::plan::scenario::ScenarioAct;
+use crate::plan::fault::{Act, Fault, FaultKind, Tag};
+use crate::plan::registry;
+use crate::plan::scenario::Scenario;
+use on_disk::OnDisk;
 
 pub use evidence::Evidence;
 pub(crate) use evidence::{NOT_RUNNING, millis};
@@ -60,28 +64,25 @@ pub(crate) enum FaultProgress {
     Complete,
 }
 
-/// How the nemesis carries out a planned fault.
-pub(crate) enum Execution {
-    Action(Box<dyn FaultAction>),
-    /// Steps that start other faults.
-    Scenario(ScenarioAct),
+/// Returns the entry of `F` for the registry.
+pub(crate) const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
+    FaultKind::new::<F>(|act| {
+        let data = act.data::<F>().expect("the act was looked up by its kind");
+        Box::new(Box::new(F::nemesis(data.clone())) as Box<dyn FaultAction>)
+    })
 }
 
-/// Something that the nemesis can carry out.
-pub(crate) trait Executable {
-    fn into_execution(self) -> Execution;
-}
+/// The entry of scenarios, whose steps the scheduler runs itself.
+pub(crate) const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
-impl<A: FaultAction> Executable for A {
-    fn into_execution(self) -> Execution {
-        Execution::Action(Box::new(self))
+/// Returns the state that carries out `act`. *Requires* that it is no scenario.
+pub(crate) fn nemesis_of(act: &Act) -> Box<dyn FaultAction> {
+    let kind = registry::fault(act.kind()).expect("every act is of a registered kind");
+    let action = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
+    if act.has(Tag::InterceptsDisk) || act.has(Tag::LosesDisk) {
+        return Box::new(OnDisk { action, nodes: act.holds().to_vec() });
     }
-}
-
-impl Executable for ScenarioAct {
-    fn into_execution(self) -> Execution {
-        Execution::Scenario(self)
-    }
+    action
 }
 
 /// What a fault works on.

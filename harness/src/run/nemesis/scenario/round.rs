@@ -14,8 +14,6 @@ use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::Listener;
 use crate::cluster::Cluster;
 use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultAct;
 use crate::plan::fault::selector::Bindings;
 use crate::plan::fault::{Act, Tag, TimedAct};
 use crate::plan::scenario::{self, FaultStep, ScenarioAct, ScenarioStep, Trigger};

@@ -4,7 +4,7 @@
 //! one-way partition or a slow disk, a correct protocol may never finish an election.
 
 use crate::cluster::Cluster;
-use crate::plan::fault::{Act, AnyFault, Tag};
+use crate::plan::fault::{Act, Tag};
 use crate::plan::targets::NodeGroup;
 use crate::run::nemesis::Nemesis;
 

@@ -11,7 +11,6 @@ use workloads::KeyProperty::{Convergence, LostWrites};
 use self::usage::add_workloads;
 use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
-use crate::plan::fault::AnyFault;
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::suite::Suite;
 use crate::plan::suite::store_options::{ConflictPolicy, Level, Sync};

@@ -13,10 +13,8 @@ use std::time::Duration;
 
 use super::Choices;
 use super::faults::{self, Offer};
-use crate::plan::fault::FaultOptions;
 use crate::plan::fault::FaultSpec;
 use crate::plan::suite::Suite;
-
 
 /// When the first fault begins, so that nodes have data by then.
 const BEGIN: Duration = Duration::from_millis(500);
@@ -29,7 +27,7 @@ const REPAIR: Duration = Duration::from_millis(150);
 pub(super) fn is_possible(suite: &Suite, offers: &[Offer]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
-        && offers.iter().any(|it| it.spec.is_outage())
+        && offers.iter().any(|it| it.spec.describe().is_outage)
 }
 
 /// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
@@ -64,7 +62,8 @@ fn draw_fault<'o>(
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
     if slot.is_multiple_of(2) {
-        let outage = faults::choose(slot, offers.iter().filter(|it| it.spec.is_outage()), choices);
+        let outage =
+            faults::choose(slot, offers.iter().filter(|it| it.spec.describe().is_outage), choices);
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }

@@ -9,10 +9,8 @@ use std::time::Duration;
 use itertools::Itertools as _;
 
 use super::{Choices, parsed};
-use crate::faults::registry;
-use crate::plan::fault::AnyFault;
-use crate::plan::fault::FaultOptions;
 use crate::plan::fault::{FaultSpec, Pace};
+use crate::plan::registry;
 use crate::plan::schedule;
 use crate::plan::seed::Seed;
 use crate::plan::suite::{Suite, validate_faults};
@@ -30,9 +28,9 @@ pub(super) struct Offer {
 /// Returns the faults for runs that take none from a suite.
 pub(super) fn catalogue() -> Vec<Offer> {
     static OFFERS: LazyLock<Vec<Offer>> = LazyLock::new(|| {
-        let offers = registry::all().flat_map(|fault| {
-            fault.offers.iter().map(|&(label, weight, keys)| {
-                let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.name));
+        let offers = registry::faults().flat_map(|fault| {
+            fault.info.offers.iter().map(|&(label, weight, keys)| {
+                let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.info.name));
                 let spec = parsed(entry.expect("tests draw every offer"));
                 Offer { label: label.to_owned(), weight, spec }
             })

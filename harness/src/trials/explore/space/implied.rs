@@ -11,10 +11,10 @@ use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Space, clients, parsed};
-use crate::plan::fault::{
-    AnyFault, AtOnce, CrashKind, DiskError, FaultOptions, FaultSpec, ProcessSpec,
-};
-use crate::plan::scenario::{LIBRARY, ScenarioStep};
+use crate::faults::crash_point::{CrashKind, CrashPoint};
+use crate::faults::disk::{Disk, DiskError};
+use crate::plan::fault::{AtOnce, FaultSpec, ProcessSpec};
+use crate::plan::scenario::{LIBRARY, Scenario, ScenarioStep};
 use crate::plan::suite::Suite;
 
 /// Returns the faults of `given`, some replaced by one that they imply, and its admin commands.
@@ -88,11 +88,11 @@ pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
 
 /// Returns the kinds of faults that each imply `fault`, first the one to suggest.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
-    let is_power_loss = match fault {
-        FaultSpec::CrashPoint(it) => it.by == Some(CrashKind::PowerLoss),
-        FaultSpec::Disk(it) => it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)),
-        _ => false,
-    };
+    let is_power_loss =
+        fault.options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::PowerLoss))
+            || fault
+                .options::<Disk>()
+                .is_some_and(|it| it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)));
     if is_power_loss {
         return vec!["power-loss"];
     }
@@ -108,8 +108,8 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
 /// Returns the faults of a built-in scenario, or else `fault` itself. Those of the user's own scenario may be safe
 /// only in their order.
 fn parts(fault: &FaultSpec) -> Vec<&FaultSpec> {
-    match fault {
-        FaultSpec::Scenario(it)
+    match fault.options::<Scenario>() {
+        Some(it)
             if fault.common().nodes.is_empty()
                 && LIBRARY.values().any(|steps| steps == it.steps()) =>
         {

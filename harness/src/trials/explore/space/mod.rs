@@ -9,8 +9,6 @@
 //! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers
 //! and keyspaces, and gets only faults that its own imply, because nothing else says what they promise.
 
-use crate::plan::fault::FaultOptions;
-
 mod bundled;
 mod chain;
 mod choices;
@@ -34,7 +32,7 @@ pub(crate) use faults::kinds as fault_kinds;
 pub(crate) use scenarios::Opening;
 
 use crate::plan::Plan;
-use crate::plan::fault::{AnyFault, FaultSpec, Tag};
+use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::seed::Seed;
 use crate::plan::suite::store_options::Bug;
 use crate::plan::suite::{Suite, validate};

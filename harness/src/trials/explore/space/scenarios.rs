@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Recipe, Space, clients, implied, parsed};
-use crate::plan::fault::{FaultOptions, FaultSpec};
+use crate::plan::fault::FaultSpec;
 use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
 use crate::plan::suite::{Placement, Suite, validate, validate_faults};
 use crate::plan::targets::Capability;
@@ -103,7 +103,7 @@ pub(super) fn add_adapted(
 
 /// Long repeated faults in a suite suggest a server that reacts slowly.
 fn time_for_failovers(given: &Suite) -> Duration {
-    let repeated = given.faults.iter().map(FaultOptions::pace).filter(|it| it.every.is_some());
+    let repeated = given.faults.iter().map(FaultSpec::pace).filter(|it| it.every.is_some());
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 
@@ -117,7 +117,9 @@ fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
 }
 
 fn prefers_rare_operations(step: &ScenarioStep) -> bool {
-    step.fault().is_some_and(|it| matches!(&*it.spec, FaultSpec::CrashPoint(it) if it.prefer_rare))
+    step.fault()
+        .and_then(|it| it.spec.options::<crate::faults::crash_point::CrashPoint>())
+        .is_some_and(|it| it.prefer_rare)
 }
 
 /// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.

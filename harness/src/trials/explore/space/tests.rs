@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::*;
-use crate::plan::fault::FaultAct;
 use crate::plan::promises;
 use crate::plan::schedule::PlannedFault;
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
@@ -138,7 +137,8 @@ fn a_condition_lasts_while_the_other_faults_come_and_go() {
     assert!(late.len() > 5, "{} runs", late.len());
     let is_covered = |(plan, recipe): &&(Plan, Recipe)| {
         plan.faults.iter().any(|it| {
-            let is_of_victim = it.act.kind() == "clock" && it.act.nodes() == [&*recipe["victim"]];
+            let is_of_victim =
+                it.act.kind() == "clock" && it.act.nodes.clone() == [&*recipe["victim"]];
             is_of_victim && it.lasting == plan.suite.phases.faults
         })
     };

@@ -48,7 +48,8 @@ fn faults_and_clients_select_nodes_by_role() {
         );
         let plan = Plan::resolve(Suite::parse("suite.yaml", &suite.to_string()).unwrap(), 1);
         assert!(
-            plan.faults.len() > 5 && plan.faults.iter().all(|it| it.act.nodes() == ["n2", "n3"]),
+            plan.faults.len() > 5
+                && plan.faults.iter().all(|it| it.act.nodes.clone() == ["n2", "n3"]),
             "{plan:?}"
         );
         assert!(plan.clients.iter().all(|it| it.nodes == ["n1"]), "{plan:?}");

@@ -100,7 +100,7 @@ impl LiveScenario {
     ) -> Result<Option<Listener>> {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
-        if step.has(Tag::InterceptsDisk) {
+        if step.tags().contains(&Tag::InterceptsDisk) {
             self.require_prepared(Tag::InterceptsDisk)?;
         }
         if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
 use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, AnyFault, FaultAct, Tag};
+use crate::plan::fault::{Act, Tag};
 use crate::plan::scenario::live::validate_together;
 use crate::plan::scenario::{FaultStep, ScenarioStep, Trigger};
 use crate::plan::schedule::PlannedFault;
@@ -126,7 +126,7 @@ impl LiveScenario {
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
                 // Every node is on some side of a partition.
-                || act.links().is_none() && act.nodes().iter().any(|it| it == pattern)
+                || act.links.as_ref().is_none() && act.nodes.iter().any(|it| it == pattern)
         });
         // A fault may have ended by itself just before its caller heals it.
         if labels.is_empty()
@@ -199,18 +199,17 @@ impl LiveScenario {
             self.require_prepared(tag)?;
         }
         let skews = cx.nemesis.acts().filter(|it| it.has(Tag::SkewsClock));
-        if act.has(Tag::SkewsClock)
-            && skews.filter(|it| it.nodes() == act.nodes()).count() >= SKEWS_MAX
+        if act.has(Tag::SkewsClock) && skews.filter(|it| it.nodes == act.nodes).count() >= SKEWS_MAX
         {
-            let node = act.nodes().join(" ");
+            let node = act.nodes.join(" ");
             bail!(Refused(format!("{node} already has {SKEWS_MAX} clock faults; heal one first")));
         }
-        if let Some(change) = act.reconfiguration() {
+        if let Some(change) = act.reconfiguration.as_ref() {
             let next = cx.cluster.members().configuration()?.after(change);
             next.map_err(|error| Refused(error.to_string()))?;
         }
         for node in act.holds() {
-            if act.reconfiguration().is_some() && cx.cluster.is_spare(node) {
+            if act.reconfiguration.as_ref().is_some() && cx.cluster.is_spare(node) {
                 continue;
             }
             let mut holders =
@@ -224,7 +223,8 @@ impl LiveScenario {
             if !cx.cluster.is_running_or_restarting(node) {
                 bail!(Refused(format!("{node} is not running")));
             }
-            if let (Some(program), Ok(instance)) = (act.program(), cx.cluster.local_instance(node))
+            if let (Some(program), Ok(instance)) =
+                (act.program.as_deref(), cx.cluster.local_instance(node))
             {
                 instance
                     .check_program(program.as_ref())
@@ -235,7 +235,7 @@ impl LiveScenario {
     }
 
     pub(super) fn require_prepared(&self, tag: Tag) -> Result<()> {
-        if self.round.act.is_prepared_for(tag) {
+        if self.round.act.live_tags.as_ref().is_some_and(|it| it.contains(&tag)) {
             return Ok(());
         }
         bail!(Refused(match tag {
@@ -267,7 +267,7 @@ impl LiveScenario {
             faults.push(json!({
                 "label": label,
                 "kind": act.kind(),
-                "nodes": act.nodes(),
+                "nodes": act.nodes.clone(),
                 "description": act.to_string(),
             }));
         }

@@ -9,9 +9,8 @@ use itertools::Itertools as _;
 use schemars::SchemaGenerator;
 use serde_json::Value;
 
-use super::definition::Manual;
-use super::registry::{BUILT_IN, Registered};
-use super::schema;
+use super::{FaultInfo, FaultKind, schema};
+use crate::plan::registry;
 
 /// The description of one fault.
 #[derive(Debug)]
@@ -42,11 +41,11 @@ pub struct Parameter {
 /// Returns every built-in fault, the most common ones first.
 pub fn catalogue() -> &'static [Entry] {
     static ENTRIES: LazyLock<Vec<Entry>> =
-        LazyLock::new(|| BUILT_IN.iter().map(Registered::entry).collect());
+        LazyLock::new(|| registry::built_in_faults().iter().map(FaultKind::entry).collect());
     &ENTRIES
 }
 
-impl Registered {
+impl FaultKind {
     /// Derives the entry from the schema of the options. This leaks its texts, so keep the result.
     pub(crate) fn entry(&self) -> Entry {
         let mut generator = SchemaGenerator::default();
@@ -63,7 +62,7 @@ impl Registered {
             takes: describe_type(key, &generator).leak(),
             means: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
         });
-        let Manual { kind, what, evidence, example } = self.manual;
+        let FaultInfo { name: kind, about: what, evidence, example, .. } = self.info;
         Entry { kind, what, parameters: parameters.collect_vec().leak(), evidence, example }
     }
 }

@@ -1,4 +1,4 @@
-//! The entry of a scenario in suites and plans. `plan::scenario` defines its steps, and the nemesis runs them.
+//! The entry of a scenario in suites and plans. The nemesis runs its steps itself.
 
 use std::time::Duration;
 
@@ -6,9 +6,16 @@ use itertools::Itertools as _;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use rand::RngExt;
 
-use super::prelude::*;
-use crate::plan::scenario::{self, LIBRARY, ScenarioAct, ScenarioStep};
-use crate::plan::suite::different_nodes;
+use rand::rngs::ChaCha8Rng;
+
+use super::{LIBRARY, ScenarioAct, ScenarioStep};
+use crate::plan::fault::{
+    ActInfo, AtOnce, CommonOptions, Fault, FaultInfo, OptionsInfo, ProcessSpec, Scene, Selects,
+    Tag, TimedAct, fault_options,
+};
+use crate::plan::schema::values::DurationText;
+use crate::plan::suite::{Step, Suite, ValidationError, different_nodes};
+use crate::plan::targets::Capability;
 
 fault_options! {
     /// Parameters of a scenario.
@@ -24,10 +31,10 @@ fault_options! {
         repeat: bool,
         /// Other entries inject no fault meanwhile, not even of links or clocks; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        pub(super) exclusive: bool,
+        exclusive: bool,
         /// Skips this entry if the target has no `leader` check; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        pub(super) if_leader: bool,
+        if_leader: bool,
         /// Abandons a round when one `await` takes this long; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
@@ -36,16 +43,6 @@ fault_options! {
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
         overtime: Option<Duration>,
-    }
-}
-
-impl Affected for ScenarioAct {
-    fn named(&self) -> &[String] {
-        &self.reserved
-    }
-
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
-        self.nodes.rename(new_name);
     }
 }
 
@@ -72,24 +69,25 @@ impl ScenarioSpec {
     }
 }
 
-pub(super) struct Scenario;
+pub(crate) struct Scenario;
 
 impl Fault for Scenario {
     type Options = ScenarioSpec;
     type Act = ScenarioAct;
+    type Nemesis = ScenarioAct;
 
-    const MANUAL: Manual = Manual {
-        kind: "scenario",
-        what: "A sequence of steps that start and stop other faults, and wait for events such as a new \
+    const INFO: FaultInfo = FaultInfo {
+        name: "scenario",
+        about: "A sequence of steps that start and stop other faults, and wait for events such as a new \
             leader or a log line. It ends after its last step, or after `lasting`. No other entry kills \
             or pauses a node meanwhile.",
         evidence: "rounds that reached their last step, and the evidence of each fault that it started",
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
+        selects: Selects::One("belongs in a step, because each step selects its own nodes"),
+        nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
+        tags: &[Tag::HoldsNodes, Tag::HasSteps],
+        ..FaultInfo::DEFAULT
     };
-    const SELECTS: Selects =
-        Selects::One("belongs in a step, because each step selects its own nodes");
-    const NODES: &str = "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.";
-    const TAGS: &[Tag] = &[Tag::HoldsNodes, Tag::HasSteps];
 
     fn validate(spec: &ScenarioSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if spec.steps().is_empty() {
@@ -111,29 +109,43 @@ impl Fault for Scenario {
         if act.steps.iter().all(|step| step.fault().is_none()) {
             return Err(ValidationError::at(at, "starts no fault"));
         }
-        scenario::validate(&act.steps, act.nodes.clone(), suite)
+        super::validate(&act.steps, act.nodes.clone(), suite)
             .map_err(|it| ValidationError { path: [at, &it.path].concat(), ..it })
     }
 
-    fn draw(spec: &ScenarioSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(
+        spec: &ScenarioSpec,
+        scene: &Scene<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(scene.suite, rng.random::<u32>().into());
-        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All)
-            .draw_group(scene, rng, |_| Act::Scenario(act))
+        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(scene, rng, |_| act)
     }
 
-    fn describe(act: &ScenarioAct) -> String {
-        act.name.clone()
+    fn describe_act(act: &ScenarioAct) -> ActInfo {
+        ActInfo {
+            tags: act
+                .steps
+                .iter()
+                .flat_map(ScenarioStep::tags)
+                .chain(act.live_tags.iter().flatten().copied())
+                .collect(),
+            ..ActInfo::new(act, act.name.clone())
+        }
     }
 
-    fn affects_any(_: &ScenarioSpec) -> bool {
-        false
+    fn describe_options(spec: &ScenarioSpec) -> OptionsInfo {
+        OptionsInfo {
+            selects_leader_alone: true,
+            affects_any: Some(false),
+            is_exclusive: spec.exclusive,
+            condition: spec.if_leader.then_some(Capability::Leader),
+            tags: spec.steps().iter().flat_map(ScenarioStep::tags).collect(),
+            ..OptionsInfo::default()
+        }
     }
 
-    fn draws_around_leader(_: &ScenarioSpec) -> bool {
-        false
-    }
-
-    fn action(act: ScenarioAct) -> impl Executable {
+    fn nemesis(act: ScenarioAct) -> ScenarioAct {
         act
     }
 }

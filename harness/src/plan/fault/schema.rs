@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
-use super::definition::{Manual, Selects};
-use super::registry::{self, FaultSpec, Registered};
+use super::{FaultInfo, FaultKind, FaultSpec, Selects};
+use crate::plan::registry;
 
 /// A fault has exactly one of these keys.
 pub(super) const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
@@ -17,7 +17,8 @@ impl JsonSchema for FaultSpec {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let faults: Value = registry::all().map(|it| (it.name, options(it, generator))).collect();
+        let faults: Value =
+            registry::faults().map(|it| (it.info.name, options(it, generator))).collect();
         let schema = json!({
             "type": "object",
             "minProperties": 1,
@@ -29,21 +30,21 @@ impl JsonSchema for FaultSpec {
     }
 }
 
-pub(super) fn options(fault: &Registered, generator: &mut SchemaGenerator) -> Value {
-    let Manual { what, example, .. } = fault.manual;
+pub(super) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
+    let FaultInfo { about, example, .. } = fault.info;
     let mut schema = (fault.schema)(generator).to_value();
     schema["description"] = if example.is_empty() {
-        what.into()
+        about.into()
     } else {
-        format!("{what}\n\nExample: {example}").into()
+        format!("{about}\n\nExample: {example}").into()
     };
     schema["oneOf"] = TRIGGERS.map(|key| json!({ "required": [key] })).into();
     let keys = &mut schema["properties"];
-    keys["nodes"]["description"] = fault.nodes_help.into();
-    if !matches!(fault.selects, Selects::Several) {
+    keys["nodes"]["description"] = fault.info.nodes_help.into();
+    if !matches!(fault.info.selects, Selects::Several) {
         keys["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }
-    if let Selects::Nothing(_) = fault.selects {
+    if let Selects::Nothing(_) = fault.info.selects {
         keys["nodes"] =
             json!({ "const": [], "description": "This fault selects its nodes itself." });
     }
@@ -58,7 +59,7 @@ mod tests {
 
     #[test]
     fn each_fault_documents_exactly_the_keys_that_it_parses() {
-        for fault in registry::all() {
+        for fault in registry::faults() {
             let schema = (fault.schema)(&mut SchemaGenerator::default()).to_value();
             let parsed = schema["properties"].as_object().unwrap().keys().map(String::as_str);
             let parsed: BTreeSet<_> = parsed.chain(["at-once", "nodes"]).collect();
@@ -67,7 +68,7 @@ mod tests {
                 parsed,
                 documented.chain(["lasting", "at-once", "nodes"]).collect(),
                 "{}",
-                fault.name
+                fault.info.name
             );
         }
     }

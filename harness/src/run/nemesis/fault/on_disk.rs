@@ -2,9 +2,12 @@
 
 use checker::FaultWindow;
 
-use super::prelude::*;
+use super::{Evidence, FaultAction, FaultContext, FaultProgress, Healed};
 use crate::cluster::off_disk::{describe_recovery, remedy};
 use crate::cluster::{Cluster, DataLocation};
+use crate::plan::targets::Capability;
+use anyhow::Result;
+use async_trait::async_trait;
 
 /// A fault of the disks of `nodes`.
 pub(super) struct OnDisk {

@@ -14,7 +14,7 @@ use crate::plan::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
 use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The directory `{{clients}}`, below that of a node.
-pub(super) const CLIENTS_DIRECTORY: &str = "clients";
+pub(crate) const CLIENTS_DIRECTORY: &str = "clients";
 
 /// The values that templates can use.
 #[derive(Clone, Debug, Serialize)]
@@ -101,7 +101,7 @@ impl Variables {
     }
 
     /// Leaves only the nodes of this node's own target, and numbers it among them.
-    pub(super) fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
+    pub(crate) fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_several = groups.iter().any(|it| it.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_several) else { return self };
@@ -177,7 +177,7 @@ impl Templates {
     }
 
     /// Adds the variables in the map `more`, which take precedence.
-    pub(super) fn with(self, more: Value) -> Self {
+    pub(crate) fn with(self, more: Value) -> Self {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
@@ -189,7 +189,7 @@ impl Templates {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
-    pub(super) fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
+    pub(crate) fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))

@@ -1,0 +1,82 @@
+//! Finds the nodes or links in the data of an act, and renames them.
+
+use super::Impaired;
+use crate::plan::configuration::Reconfiguration;
+use crate::plan::grudge::Grudge;
+use crate::plan::scenario::ScenarioAct;
+
+/// The nodes or links that an act affects.
+pub trait Affected {
+    /// Returns the nodes that it names.
+    fn named(&self) -> &[String] {
+        &[]
+    }
+    /// Returns its links.
+    fn links(&self) -> Option<&Grudge> {
+        None
+    }
+    /// Gives each node its `new_name`.
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String);
+}
+
+impl Affected for String {
+    fn named(&self) -> &[String] {
+        std::slice::from_ref(self)
+    }
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        *self = new_name(self);
+    }
+}
+
+impl Affected for Vec<String> {
+    fn named(&self) -> &[String] {
+        self
+    }
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        let was_sorted = self.is_sorted();
+        *self = self.iter().map(|node| new_name(node)).collect();
+        if was_sorted {
+            self.sort_unstable();
+        }
+    }
+}
+
+impl Affected for Grudge {
+    fn links(&self) -> Option<&Grudge> {
+        Some(self)
+    }
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        *self = self.renamed(new_name);
+    }
+}
+
+/// Implements [`Affected`] for an act through one of its fields.
+macro_rules! affects {
+    ($act:ident.$field:ident) => {
+        impl Affected for $act {
+            fn named(&self) -> &[String] {
+                self.$field.named()
+            }
+            fn links(&self) -> Option<&$crate::plan::grudge::Grudge> {
+                Affected::links(&self.$field)
+            }
+            fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+                self.$field.rename(new_name);
+            }
+        }
+    };
+}
+pub(crate) use affects;
+
+affects!(Impaired.links);
+affects!(Reconfiguration.nodes);
+
+impl Affected for ScenarioAct {
+    fn named(&self) -> &[String] {
+        &self.reserved
+    }
+
+    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+        self.nodes.rename(new_name);
+    }
+}

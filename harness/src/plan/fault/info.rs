@@ -1,0 +1,217 @@
+//! The facts about a kind of fault, about its options in a suite, and about one injection in a plan.
+
+use super::selector::Selector;
+use super::{Affected, ProcessSpec};
+use crate::plan::configuration::Reconfiguration;
+use crate::plan::grudge::Grudge;
+use crate::plan::impairment::Impairment;
+use crate::plan::suite::{Step, ValidationError};
+use crate::plan::targets::Capability;
+use sandbox::network::fabric::CLIENTS;
+
+/// The name, documentation and needs of a kind of fault. Its options are documented by the comments of their fields.
+#[derive(Clone, Copy)]
+pub struct FaultInfo {
+    /// The name in suites, plans and reports.
+    pub name: &'static str,
+    /// The effect of the fault, and how it is healed.
+    pub about: &'static str,
+    /// The evidence that it took effect.
+    pub evidence: &'static str,
+    /// An example entry of a suite.
+    pub example: &'static str,
+    /// Which selections of nodes it accepts.
+    pub selects: Selects,
+    /// The meaning of its key `nodes`, for the manual.
+    pub nodes_help: &'static str,
+    /// The capabilities that the target must have.
+    pub requires: &'static [Capability],
+    /// The facts that other code asks for.
+    pub tags: &'static [Tag],
+    /// The forms that `explore` draws.
+    pub offers: &'static [Offer],
+}
+
+impl FaultInfo {
+    /// A fault of any nodes that works on every target, and that `explore` does not draw.
+    pub const DEFAULT: FaultInfo = FaultInfo {
+        name: "",
+        about: "",
+        evidence: "",
+        example: "",
+        selects: Selects::Several,
+        nodes_help: "The nodes to choose from; default: all.",
+        requires: &[],
+        tags: &[],
+        offers: &[],
+    };
+}
+
+/// The facts that follow from a fault's options. All are false by default.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct OptionsInfo {
+    /// Whether `nodes: leader` selects the leader alone. Otherwise the fault is drawn as for any node, and the leader
+    /// takes the place of the node that it affects most. Further nodes then fill `at-once`, or the leader's side.
+    pub selects_leader_alone: bool,
+    /// Whether a member may replace a spare node of the fault. `None`: if the suite selects no nodes.
+    pub affects_any: Option<bool>,
+    /// Whether the options turn a fault of the links between nodes into one of the links to clients.
+    pub reaches_clients: bool,
+    /// Whether some nodes keep working while others miss their writes.
+    pub is_outage: bool,
+    /// Whether no fault of another entry may overlap it.
+    pub is_exclusive: bool,
+    /// A capability without which the parser drops the entry.
+    pub condition: Option<Capability>,
+    /// The tags that it has besides those of its kind.
+    pub tags: Vec<Tag>,
+    /// How `explore` directs it at one node.
+    pub aim: Aim,
+}
+
+/// How `explore` edits the options of a fault so that they target the first node of a list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Aim {
+    /// It becomes `nodes`, unless the fault affects several nodes at once.
+    #[default]
+    Node,
+    /// A majority that includes it becomes `nodes`.
+    Majority,
+    /// It is on the smaller side of two `groups`.
+    Halves,
+    /// The fault stays random.
+    Never,
+}
+
+/// The facts about one injection, so that no other code needs its type.
+#[derive(Clone, Debug, Default)]
+pub struct ActInfo {
+    /// A few words for histories and reports.
+    pub summary: String,
+    /// The nodes that it names. For a membership change, these are the candidates in order.
+    pub subjects: Vec<String>,
+    /// All nodes that it affects.
+    pub nodes: Vec<String>,
+    /// The links that it affects.
+    pub links: Option<Grudge>,
+    /// What the network must be able to do to packets.
+    pub impairment: Option<Impairment>,
+    /// The change of quorums and weights that later faults and the checkers must know.
+    pub reconfiguration: Option<Reconfiguration>,
+    /// The build of the server that it starts, if it names one.
+    pub program: Option<String>,
+    /// Whether it needs a recording of the file operations.
+    pub records_disk: bool,
+    /// The tags that it has besides those of its kind.
+    pub tags: Vec<Tag>,
+}
+
+impl ActInfo {
+    /// Returns the facts about an act that only affects its nodes or links.
+    pub fn new(act: &impl Affected, summary: String) -> ActInfo {
+        let of_links = |links: &Grudge| {
+            links.nodes().into_iter().filter(|it| *it != CLIENTS).map(str::to_owned).collect()
+        };
+        ActInfo {
+            summary,
+            subjects: act.named().to_vec(),
+            nodes: act.links().map_or_else(|| act.named().to_vec(), of_links),
+            links: act.links().cloned(),
+            ..ActInfo::default()
+        }
+    }
+}
+
+/// Which selections a fault accepts. A restriction comes with its reason.
+#[derive(Clone, Copy)]
+pub enum Selects {
+    /// Any nodes, and any number at once.
+    Several,
+    /// Any nodes, but no `at-once`.
+    One(&'static str),
+    /// Several nodes in a way of its own, so no `at-once`.
+    Together(&'static str),
+    /// One node that is not a member.
+    Spare,
+    /// Neither `nodes` nor `at-once`.
+    Nothing(&'static str),
+}
+
+impl Selects {
+    pub(crate) const ONE_DISK: Selects = Selects::One(
+        "affects one node at a time, because two lost disks may hold all copies of a write",
+    );
+    pub(crate) const ONE_MEMBER: Selects = Selects::One(Self::ONE_CHANGE);
+    const ONE_CHANGE: &str =
+        "affects one node at a time, because members carry out one change at a time";
+
+    pub(crate) fn validate(self, spec: &ProcessSpec, at: &[Step]) -> Result<(), ValidationError> {
+        let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
+        let (key, why) = match self {
+            Selects::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
+            Selects::Nothing(why) | Selects::One(why) | Selects::Together(why)
+                if !spec.at_once.is_one() =>
+            {
+                ("at-once", why)
+            }
+            Selects::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
+            Selects::Spare if selects_member => {
+                ("nodes", "selects a member, but only a spare node can join")
+            }
+            _ => return Ok(()),
+        };
+        Err(ValidationError::at(&[at, &[key.into()]].concat(), why))
+    }
+}
+
+/// A form of a fault that `explore` draws: its label, its relative frequency, and its keys in YAML.
+pub type Offer = (&'static str, usize, &'static str);
+
+/// A fact about a kind of fault. Other code asks for these, never for a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tag {
+    /// It controls its nodes' processes, so two such faults never share a node.
+    HoldsNodes,
+    /// In a scenario, it may share a node with other faults that have this tag.
+    SharesNodes,
+    /// It needs a packet filter.
+    CutsLinks,
+    /// Requests between nodes time out instead of being refused.
+    CausesTimeouts,
+    /// Nodes must start with a clock that the harness controls.
+    SkewsClock,
+    /// Nodes must start on a file layer that the harness controls.
+    InterceptsDisk,
+    /// Its node loses durable data, and must catch up before another one does.
+    LosesDisk,
+    /// It alters files that the node has finished writing.
+    CorruptsFiles,
+    /// Its node keeps a corrupted file, and may exit at any later time.
+    KeepsCorruption,
+    /// Its node cannot know that it has lost data until it reaches all other nodes.
+    RestoresOldData,
+    /// It changes the members of the running cluster, or their weights.
+    ChangesMembers,
+    /// It leaves one member fewer, so the cluster must have more members than replicas.
+    ShrinksCluster,
+    /// It moves keys in a way that the plan knows, so it is drawn before other faults.
+    ChangesPlacement,
+    /// `explore` does not combine it with membership changes.
+    AssumesFixedMembers,
+    /// It does not work on remote hosts.
+    NeedsOneMachine,
+    /// It does not work with relays.
+    NeedsNamespaces,
+    /// It drops or delays packets of clients.
+    BlocksClients,
+    /// It may continue after its planned end, until its action is over.
+    RunsInBackground,
+    /// It starts other faults.
+    HasSteps,
+}
+
+impl Tag {
+    /// The tags that any fault gains if its links lead to clients.
+    pub(super) const OF_CLIENT_LINKS: [Tag; 2] = [Tag::NeedsNamespaces, Tag::BlocksClients];
+}

@@ -1,0 +1,215 @@
+//! An entry of a suite's faults, of any kind.
+
+use std::any::Any;
+use std::fmt;
+
+use rand::rngs::ChaCha8Rng;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::json;
+
+use super::{
+    Act, Aim, AtOnce, BoundSpec, CommonOptions, Fault, FaultInfo, OptionsInfo, Pace, ProcessSpec,
+    Scene, Tag, TimedAct, kind,
+};
+use crate::plan::suite::{Step, Suite, ValidationError};
+
+/// An entry of a suite's faults: its kind, options and schedule.
+pub struct FaultSpec(Box<dyn ErasedOptions>);
+
+impl FaultSpec {
+    /// Returns an entry of the kind `F`.
+    pub fn new<F: Fault>(options: F::Options) -> FaultSpec {
+        FaultSpec(Box::new(OptionsOf::<F>(options)))
+    }
+
+    /// Returns the options, if this is an entry of the kind `F`.
+    pub fn options<F: Fault>(&self) -> Option<&F::Options> {
+        (&*self.0 as &dyn Any).downcast_ref::<OptionsOf<F>>().map(|it| &it.0)
+    }
+
+    /// Returns the name used in suites, histories and reports.
+    pub fn kind(&self) -> &'static str {
+        self.0.info().name
+    }
+
+    /// Returns the facts that follow from its options.
+    pub(crate) fn describe(&self) -> OptionsInfo {
+        self.0.describe()
+    }
+
+    /// Returns its tags. A scenario also has those of its steps.
+    pub(crate) fn tags(&self) -> Vec<Tag> {
+        let OptionsInfo { mut tags, reaches_clients, .. } = self.describe();
+        tags.extend(self.0.info().tags);
+        tags.extend(Tag::OF_CLIENT_LINKS.iter().filter(|_| reaches_clients));
+        tags
+    }
+
+    pub(crate) fn has(&self, tag: Tag) -> bool {
+        self.tags().contains(&tag)
+    }
+
+    pub(crate) fn changes_members(&self) -> bool {
+        self.has(Tag::ChangesMembers)
+    }
+
+    /// Checks the entry whose path in its file is `at`.
+    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+        if self.is_skipped(suite) {
+            return Ok(());
+        }
+        let info = self.0.info();
+        info.check_support(suite, at)?;
+        let at = &[at, &[info.name.into()]].concat();
+        info.selects.validate(&self.common(), at)?;
+        BoundSpec::new(self, suite, None, at)?.spec.0.validate(suite, at)?;
+        self.pace().validate(suite, at)
+    }
+
+    /// Whether it has a condition that the target does not meet, so that the parser drops it.
+    pub(crate) fn is_skipped(&self, suite: &Suite) -> bool {
+        self.describe().condition.is_some_and(|it| !suite.cluster.supports(it))
+    }
+
+    /// Returns the keys that every fault has.
+    pub(crate) fn common(&self) -> ProcessSpec {
+        self.0.keys().process()
+    }
+
+    pub(crate) fn pace(&self) -> Pace {
+        self.0.keys().pace()
+    }
+
+    pub(crate) fn set_pace(&mut self, pace: Pace) {
+        self.0.keys_mut().set_pace(pace);
+    }
+
+    /// Returns each list of selectors with its key, `nodes` first.
+    pub(crate) fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+        self.0.keys_mut().selectors()
+    }
+
+    /// The opposite of [`OptionsInfo::selects_leader_alone`].
+    pub(crate) fn draws_around_leader(&self) -> bool {
+        !self.changes_members() && !self.describe().selects_leader_alone
+    }
+
+    /// Whether the seed chooses the nodes, so that a member may replace a spare one.
+    pub(crate) fn affects_any(&self) -> bool {
+        let selects_none = || {
+            self.clone().selectors().iter().all(|(key, words)| *key == "peers" || words.is_empty())
+        };
+        !self.changes_members() && self.describe().affects_any.unwrap_or_else(selects_none)
+    }
+
+    /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
+    pub(crate) fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        self.0.draw(scene, rng)
+    }
+
+    /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
+    pub(crate) fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
+        let mut entry = json!(self);
+        let keys = &mut entry[self.kind()];
+        match self.describe().aim {
+            Aim::Node if self.common().at_once.is_one() => keys["nodes"] = json!(nodes()[..1]),
+            Aim::Majority => {
+                let nodes = nodes();
+                keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
+                keys["at-once"] = json!(AtOnce::All);
+            }
+            Aim::Halves => {
+                let nodes = nodes();
+                keys["shapes"] = json!([]);
+                keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
+            }
+            Aim::Node | Aim::Never => {}
+        }
+        crate::plan::through_yaml::parse_entry(&entry).expect("every fault has the key `nodes`")
+    }
+}
+
+impl Clone for FaultSpec {
+    fn clone(&self) -> FaultSpec {
+        self.0.to_spec()
+    }
+}
+
+impl PartialEq for FaultSpec {
+    fn eq(&self, other: &FaultSpec) -> bool {
+        self.0.equals(other)
+    }
+}
+
+impl fmt::Debug for FaultSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple(self.kind()).field(&self.0.keys()).finish()
+    }
+}
+
+impl Serialize for FaultSpec {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        kind::serialize(self.kind(), self.0.data(), serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for FaultSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<FaultSpec, D::Error> {
+        kind::deserialize(deserializer, |kind| kind.parse_options)
+    }
+}
+
+struct OptionsOf<F: Fault>(F::Options);
+
+/// [`OptionsOf`] as a trait object.
+trait ErasedOptions: Any + Send + Sync {
+    fn info(&self) -> FaultInfo;
+    fn keys(&self) -> &dyn CommonOptions;
+    fn keys_mut(&mut self) -> &mut dyn CommonOptions;
+    fn data(&self) -> &dyn erased_serde::Serialize;
+    fn to_spec(&self) -> FaultSpec;
+    fn equals(&self, other: &FaultSpec) -> bool;
+    fn describe(&self) -> OptionsInfo;
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError>;
+    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
+}
+
+impl<F: Fault> ErasedOptions for OptionsOf<F> {
+    fn info(&self) -> FaultInfo {
+        F::INFO
+    }
+
+    fn keys(&self) -> &dyn CommonOptions {
+        &self.0
+    }
+
+    fn keys_mut(&mut self) -> &mut dyn CommonOptions {
+        &mut self.0
+    }
+
+    fn data(&self) -> &dyn erased_serde::Serialize {
+        &self.0
+    }
+
+    fn to_spec(&self) -> FaultSpec {
+        FaultSpec::new::<F>(self.0.clone())
+    }
+
+    fn equals(&self, other: &FaultSpec) -> bool {
+        other.options::<F>() == Some(&self.0)
+    }
+
+    fn describe(&self) -> OptionsInfo {
+        F::describe_options(&self.0)
+    }
+
+    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+        F::validate(&self.0, suite, at)
+    }
+
+    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        let erase =
+            |TimedAct { after, lasting, act }| TimedAct { after, lasting, act: Act::new::<F>(act) };
+        F::draw(&self.0, scene, rng).into_iter().map(erase).collect()
+    }
+}
