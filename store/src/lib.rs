@@ -63,7 +63,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | [`net`] | addresses and TLS |
+//! | [`net`] | addresses, and limits before authentication |
 //! | [`storage`] | the log-structured storage engine |
 //! | [`cluster`] | ring, members, topologies, and what a data directory knows of them |
 //! | [`events`] | events and request traces for the harness |

@@ -14,8 +14,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
-use store::client::Endpoint;
-use store::client::resp::Reply;
+use resp::{Endpoint, Reply};
 use tokio::time::{Instant, Sleep};
 
 use crate::RespStream;

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;

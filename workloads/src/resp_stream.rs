@@ -6,9 +6,7 @@ use std::pin::pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
-use store::client::Endpoint;
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
-use store::net::Stream;
+use resp::{Endpoint, Reply, ReplyDecoder, Stream, encode_request};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::Decoder as _;
 

@@ -10,9 +10,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 /// An IP address or a host name, with a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
-    pub(crate) host: Option<String>,
+    /// The host name, in lower case. `None`: `socket` has the IP address.
+    pub host: Option<String>,
     /// With a `host`, only the port counts, and the IP address is unspecified.
-    pub(crate) socket: SocketAddr,
+    pub socket: SocketAddr,
 }
 
 impl Address {
@@ -29,7 +30,7 @@ impl Address {
     }
 
     /// Runs [`Address::resolve_blocking`] on another thread.
-    pub(crate) async fn resolve(&self) -> io::Result<Vec<SocketAddr>> {
+    pub async fn resolve(&self) -> io::Result<Vec<SocketAddr>> {
         if self.host.is_none() {
             return Ok(vec![self.socket]);
         }
@@ -40,7 +41,7 @@ impl Address {
     }
 
     /// The name that the certificate of a server at this address must have.
-    pub(crate) fn server_name(&self) -> io::Result<ServerName<'static>> {
+    pub fn server_name(&self) -> io::Result<ServerName<'static>> {
         match &self.host {
             Some(host) => host.clone().try_into().map_err(io::Error::other),
             None => Ok(self.socket.ip().into()),

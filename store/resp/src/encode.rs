@@ -6,7 +6,7 @@ use super::{Protocol, Reply};
 
 impl Reply {
     /// An upper bound on the bytes that [`Reply::encode`] appends.
-    pub(crate) fn encoded_bytes_max(&self) -> usize {
+    pub fn encoded_bytes_max(&self) -> usize {
         const FRAMING_BYTES: usize = "$-9223372036854775808\r\n\r\n".len();
         let content = match self {
             Reply::Simple(text) => text.len(),

@@ -12,8 +12,7 @@ use futures_util::future::BoxFuture;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::resp::encode_request;
-use crate::net::{Address, Stream, tls};
+use crate::{Address, Stream, encode_request, tls};
 
 /// The longest reply to `AUTH` that is read.
 const REPLY_BYTES: usize = 512;
@@ -57,11 +56,12 @@ impl fmt::Debug for ConnectOptions {
 #[derive(Clone, Debug)]
 pub struct Endpoint {
     address: Address,
-    pub(crate) options: ConnectOptions,
+    /// How to connect, also to the other members of its cluster.
+    pub options: ConnectOptions,
 }
 
 /// A blocking connection with or without TLS. Writers must flush.
-pub(crate) trait BlockingStream: Read + Write + Send + Sync {}
+pub trait BlockingStream: Read + Write + Send + Sync {}
 
 impl<T: Read + Write + Send + Sync> BlockingStream for T {}
 
@@ -85,10 +85,7 @@ impl Endpoint {
     }
 
     /// Resolves the address, connects and logs in. `timeout` also limits each later read and write.
-    pub(crate) fn connect_blocking(
-        &self,
-        timeout: Duration,
-    ) -> io::Result<Box<dyn BlockingStream>> {
+    pub fn connect_blocking(&self, timeout: Duration) -> io::Result<Box<dyn BlockingStream>> {
         let mut tcp = Err(io::ErrorKind::NotFound.into());
         for address in self.address.resolve_blocking()? {
             tcp = tcp.or_else(|_: io::Error| net::TcpStream::connect_timeout(&address, timeout));

@@ -1,4 +1,4 @@
-//! RESP2 and RESP3, the protocol between clients and nodes.
+//! RESP2 and RESP3, the protocol between clients and nodes, and the connections that carry it.
 //!
 //! A request is a flat array of byte strings, so its parser is a loop without recursion. Replies
 //! may nest; their parser has its own stack, limited by [`Limits::depth`]. Both parsers keep their
@@ -14,15 +14,22 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 
+mod address;
 mod encode;
+mod endpoint;
 mod inline;
 mod line;
 mod reply;
 mod request;
+mod stream;
+pub mod tls;
 
+pub use address::Address;
 pub use encode::encode_request;
+pub use endpoint::{BlockingStream, ConnectOptions, Endpoint};
 pub use reply::ReplyDecoder;
 pub use request::{Arguments, RequestDecoder};
+pub use stream::Stream;
 
 /// A reply, independent of the protocol version in which it is written.
 #[derive(Clone, Debug, PartialEq)]

@@ -55,7 +55,7 @@ impl RequestDecoder {
     }
 
     /// The memory that the decoder uses beside the buffer.
-    pub(crate) fn heap_bytes(&self) -> usize {
+    pub fn heap_bytes(&self) -> usize {
         self.arguments.capacity() * size_of::<Range<usize>>()
     }
 

@@ -28,7 +28,7 @@ enum Kind {
 
 impl Stream {
     /// Wraps an outgoing connection. With `tls`, the server must prove that name.
-    pub(crate) async fn connect(
+    pub async fn connect(
         tcp: TcpStream,
         tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
     ) -> io::Result<Stream> {
@@ -39,10 +39,7 @@ impl Stream {
     }
 
     /// Wraps an incoming connection. With `tls`, its first byte decides whether it is encrypted.
-    pub(crate) async fn accept(
-        tcp: TcpStream,
-        tls: Option<Arc<ServerConfig>>,
-    ) -> io::Result<Stream> {
+    pub async fn accept(tcp: TcpStream, tls: Option<Arc<ServerConfig>>) -> io::Result<Stream> {
         tcp.set_nodelay(true)?;
         let mut first = [0];
         if let Some(config) = tls
@@ -55,18 +52,19 @@ impl Stream {
         Ok(Stream(Kind::Plain(tcp)))
     }
 
-    pub(crate) fn is_encrypted(&self) -> bool {
+    /// Whether the connection uses TLS.
+    pub fn is_encrypted(&self) -> bool {
         matches!(self.0, Kind::Tls(_))
     }
 
     /// The other side's certificate, whose chain the handshake has verified.
-    pub(crate) fn certificate(&self) -> Option<CertificateDer<'static>> {
+    pub fn certificate(&self) -> Option<CertificateDer<'static>> {
         let Kind::Tls(tls) = &self.0 else { return None };
         tls.get_ref().1.peer_certificates()?.first().cloned()
     }
 
     /// The socket, to wait for its readiness.
-    pub(crate) fn tcp(&self) -> &TcpStream {
+    pub fn tcp(&self) -> &TcpStream {
         match &self.0 {
             Kind::Plain(tcp) => tcp,
             Kind::Tls(tls) => tls.get_ref().0,
@@ -74,12 +72,12 @@ impl Stream {
     }
 
     /// Whether written bytes have yet to reach the socket.
-    pub(crate) fn needs_flush(&self) -> bool {
+    pub fn needs_flush(&self) -> bool {
         matches!(&self.0, Kind::Tls(tls) if tls.get_ref().1.wants_write())
     }
 
     /// Writes without waiting, or flushes if `bytes` is empty.
-    pub(crate) fn try_write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    pub fn try_write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &self.0 {
             Kind::Plain(tcp) => tcp.try_write(bytes),
             Kind::Tls(_) if bytes.is_empty() => poll_once(self.flush()).map(|()| 0),
@@ -88,7 +86,7 @@ impl Stream {
     }
 
     /// Reads without waiting.
-    pub(crate) fn try_read_buf(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+    pub fn try_read_buf(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
         poll_once(self.read_buf(buffer))
     }
 }

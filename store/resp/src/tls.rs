@@ -19,12 +19,12 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
     deprecated,
     reason = "ring lacks post-quantum key exchange, but builds much faster than aws-lc"
 )]
-pub(crate) fn provider() -> Arc<CryptoProvider> {
+pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// The configuration of a server that presents `identity`.
-pub(crate) fn server(identity: CertifiedKey, clients: Arc<dyn ClientCertVerifier>) -> ServerConfig {
+pub fn server(identity: CertifiedKey, clients: Arc<dyn ClientCertVerifier>) -> ServerConfig {
     ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports the default versions")
@@ -33,10 +33,7 @@ pub(crate) fn server(identity: CertifiedKey, clients: Arc<dyn ClientCertVerifier
 }
 
 /// The configuration of a client that trusts `roots`, and presents `identity` if it has one.
-pub(crate) fn client(
-    roots: Arc<RootCertStore>,
-    identity: Option<CertifiedKey>,
-) -> Arc<ClientConfig> {
+pub fn client(roots: Arc<RootCertStore>, identity: Option<CertifiedKey>) -> Arc<ClientConfig> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports the default versions")
@@ -51,7 +48,7 @@ pub(crate) fn client(
 }
 
 /// Reads the certificates of one or more CAs.
-pub(crate) fn read_roots(path: &Path) -> Result<Arc<RootCertStore>, String> {
+pub fn read_roots(path: &Path) -> Result<Arc<RootCertStore>, String> {
     let mut roots = RootCertStore::empty();
     for certificate in read_certificates(path)? {
         roots.add(certificate).map_err(|error| unusable(path, &error))?;
@@ -60,7 +57,7 @@ pub(crate) fn read_roots(path: &Path) -> Result<Arc<RootCertStore>, String> {
 }
 
 /// Reads a certificate chain and its private key. Refuses a certificate outside its validity period.
-pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
+pub fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
     let chain = read_certificates(certificate)?;
     check_dates(&chain[0]).map_err(|error| unusable(certificate, &error))?;
     // The parser's error may quote the file.
@@ -83,7 +80,7 @@ fn check_dates(certificate: &CertificateDer<'_>) -> Result<(), rustls::Error> {
 }
 
 /// Describes an error of `rustls`, with advice for the common mistakes that it reports only by a code.
-pub(crate) fn explain(error: &dyn Display) -> String {
+pub fn explain(error: &dyn Display) -> String {
     const ADVICE: [(&str, &str); 2] = [
         ("CaUsedAsEndEntity", "it is a CA certificate; issue one with basicConstraints=CA:false"),
         ("UnknownIssuer", "no certificate in the CA file has signed it"),
@@ -108,6 +105,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     decoding::read(path).map_err(|error| unusable(path, &error))
 }
 
-pub(crate) fn unusable(path: &Path, why: &dyn Display) -> String {
+/// Returns the message for a file that cannot be used.
+pub fn unusable(path: &Path, why: &dyn Display) -> String {
     format!("failed to use {}: {why}", path.display())
 }

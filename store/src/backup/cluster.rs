@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
+use resp::Endpoint;
 
 use super::connection::Connection;
 use super::protocol::{Description, KeyspaceDescription, Operation, kind_of};
 use super::{BackupError, Result, quoted};
-use crate::client::Endpoint;
 use crate::cluster::topology::DEFAULT_KEYSPACE;
 use crate::replication::version::Kind;
 

@@ -5,12 +5,11 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use prost::Message;
+use resp::{BlockingStream, Endpoint, Limits, Reply, ReplyDecoder, encode_request};
 use tokio_util::codec::Decoder;
 
 use super::protocol::{Operation, PAGE_BYTES, Request};
 use super::{BackupError, Result};
-use crate::client::resp::{Limits, Reply, ReplyDecoder, encode_request};
-use crate::client::{BlockingStream, Endpoint};
 
 /// Timeout for connecting, for each read or write, and for all retries of one step.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);

@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use resp::Reply;
 
 use super::cluster::refuse;
 use super::connection::{Connection, retry};
 use super::loader::Loader;
 use super::protocol::{BATCH_KEYS, KeyValues, Load, PAGE_BYTES};
 use super::{BackupError, Cluster, Result, size};
-use crate::client::resp::Reply;
 use crate::operation::has_expired;
 use crate::replication::version::{Kind, RECORD_BYTES};
 

@@ -5,8 +5,8 @@
 //! ```
 
 use bytes::{Bytes, BytesMut};
+use resp::encode_request;
 
-use crate::client::resp::encode_request;
 use crate::replication::replica::ReplicaError;
 use crate::replication::version::Record;
 use crate::storage::lsm::Lsm;

@@ -1,9 +1,6 @@
-//! The side towards clients: the RESP protocol, the commands, and the server that reads and answers them.
+//! The side towards clients: the commands, and the server that reads and answers them.
 
 pub mod command;
-mod endpoint;
-pub mod resp;
 pub mod server;
 
-pub(crate) use endpoint::BlockingStream;
-pub use endpoint::{ConnectOptions, Endpoint};
+pub use resp::{self, ConnectOptions, Endpoint};

@@ -2,9 +2,8 @@
 
 use std::net::SocketAddr;
 
+use resp::Address;
 use serde::{Deserialize, Serialize};
-
-use crate::net::Address;
 
 /// One node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -45,12 +45,12 @@ mod tests {
 
     use super::*;
     use crate::backup::set_aside::BUFFER_BYTES;
-    use crate::client::resp::{Limits, RequestDecoder};
     use crate::cluster::placement::Placement;
     use crate::replication::version::test_records::{lww, node};
     use crate::replication::version::{Actor, RECORD_BYTES};
     use crate::storage::lsm::Options;
     use crate::storage::lsm::vfs::{ModelDisk, Remains};
+    use resp::{Limits, RequestDecoder};
 
     /// Returns the placement of the first of two nodes, with `n` replicas of each key.
     fn placement(n: usize) -> Arc<Placement> {

@@ -10,12 +10,12 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
+use resp::Reply;
 use smallvec::SmallVec;
 use tokio::time::timeout_at;
 
 use super::front::ClientHandler;
 use crate::client::command::Command;
-use crate::client::resp::Reply;
 use crate::cluster::placement::{KeyLocation, Placement};
 use crate::events::{RequestKind, Trace};
 use crate::mark::Mark;

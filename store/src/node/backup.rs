@@ -7,11 +7,11 @@ pub(super) use sessions::Sessions;
 
 use bytes::Bytes;
 use prost::Message;
+use resp::Reply;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::front::ClientHandler;
 use crate::backup::protocol::{Description, KeyspaceDescription, Operation, Request, kind_number};
-use crate::client::resp::Reply;
 use crate::cluster::placement::{Home, Placement};
 use crate::cluster::ring::Token;
 use crate::config::Member;

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::{FutureExt, StreamExt, stream};
+use resp::Reply;
 use smallvec::SmallVec;
 
 use super::fail_stop;
@@ -24,7 +25,6 @@ use super::info::Info;
 use super::maps::Maps;
 use crate::bug::Bug;
 use crate::client::command::{Command, Keys, Pairs, Touched};
-use crate::client::resp::Reply;
 use crate::client::server::{Budget, Limits, Sequencing, Service};
 use crate::config::Level;
 use crate::metrics::{Histogram, Request, Requests};

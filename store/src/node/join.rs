@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use resp::Address;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -14,7 +15,6 @@ use crate::cluster::map::ClusterMap;
 use crate::cluster::origin::Credentials;
 use crate::cluster::ring::NodeId;
 use crate::config::Config;
-use crate::net::Address;
 use crate::peer::Transport;
 use crate::peer::frame::{DUPLICATE, HandshakeError, Hello, NOT_YET, OUTDATED, ask_to_join};
 use crate::peer::message::Introduction;

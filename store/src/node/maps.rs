@@ -37,6 +37,7 @@ use std::time::{Duration, Instant};
 
 use rand::Rng;
 use rand::rngs::ChaCha8Rng;
+use resp::Address;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -50,7 +51,6 @@ use crate::cluster::roster::{Roster, is_routable};
 use crate::cluster::topology::name;
 use crate::config::{Config, Member};
 use crate::metrics::Requests;
-use crate::net::Address;
 use crate::peer::message::TellMap;
 use crate::replication::coordinator::Coordinator;
 use error::ChangeError;

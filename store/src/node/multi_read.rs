@@ -4,10 +4,10 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use resp::Reply;
 
 use super::front::ClientHandler;
 use crate::client::command::Keys;
-use crate::client::resp::Reply;
 use crate::client::server::Reservation;
 use crate::replication::request::Failure;
 

@@ -2,12 +2,12 @@
 
 use std::net::SocketAddr;
 
+use resp::Address;
 use tokio::net::TcpListener;
 
 use super::check::ConfigError;
 use super::{StartError, settings};
 use crate::config::{Config, TlsMode};
-use crate::net::Address;
 
 /// The addresses that a node binds for clients and for other nodes.
 pub(super) struct Addresses {

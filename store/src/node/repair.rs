@@ -1,8 +1,9 @@
 //! `KV.REPAIR`: compares with other replicas, and replies when that is finished.
 
+use resp::Reply;
+
 use super::front::ClientHandler;
 use crate::client::command::RepairScope;
-use crate::client::resp::Reply;
 use crate::cluster::ring::NodeId;
 use crate::replication::anti_entropy::{Repair, Tally};
 use crate::replication::replica::ReplicaError;

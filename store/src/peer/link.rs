@@ -19,6 +19,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use resp::Address;
 use tokio::sync::{Mutex, Notify, oneshot, watch};
 use tokio::time::{timeout, timeout_at};
 
@@ -31,7 +32,6 @@ use super::pending::{Call, Pending, Waiter};
 use super::traffic::{Class, answer_bytes};
 use super::vetting::Vetting;
 use crate::config::Limits;
-use crate::net::Address;
 use line::Line;
 
 /// A background request that waits for room checks this often whether the clients' backlog has cleared.

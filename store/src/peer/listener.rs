@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use futures_util::FutureExt;
 use prost::Message;
+use resp::Stream;
 use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -38,7 +39,7 @@ use super::turn::Turns;
 use crate::bug::Bug;
 use crate::cluster::origin::Credentials;
 use crate::incoming::make_room;
-use crate::net::{Lobby, Stream, Ticket};
+use crate::net::{Lobby, Ticket};
 use crate::peer::grace::Entered;
 use crate::turn::yield_to_ready_tasks;
 

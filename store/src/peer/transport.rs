@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::Arc;
 
+use resp::{Stream, tls};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
@@ -13,7 +14,6 @@ use rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
 
 use crate::config::{Config, TlsMode};
-use crate::net::{Stream, tls};
 
 /// How a node secures its connections with other nodes. The default is plaintext.
 #[derive(Clone, Default)]

@@ -5,7 +5,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use redis_protocol::resp2::types::BytesFrame as Frame2;
 use redis_protocol::resp3::types::BytesFrame as Frame3;
-use store::client::resp::{
+use resp::{
     Arguments, Limits, Protocol, ProtocolError, Reply, ReplyDecoder, RequestDecoder, encode_request,
 };
 use tokio_util::codec::Decoder;

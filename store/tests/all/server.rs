@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use resp::{Reply, ReplyDecoder, encode_request};
 use store::Command;
-use store::client::resp;
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
 use store::client::server::{Limits, Service, serve};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -5,8 +5,7 @@ use std::io;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
-use store::client::Endpoint;
-use store::client::resp::Reply;
+use resp::{Endpoint, Reply};
 
 use super::{Pipeline, Records, Request, Response};
 use crate::RespStream;

@@ -16,8 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use store::client::Endpoint;
-use store::client::resp::Reply;
+use resp::{Endpoint, Reply};
 use tokio::sync::Mutex;
 use tokio_postgres::Statement;
 

@@ -8,7 +8,7 @@
 //! | `release` | `DELEX key IFEQ owner` |
 
 use checker::{Function, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::register::{read, set_if};
 use crate::connection::Connection;

@@ -1,7 +1,7 @@
 //! Pipelines on the bundled store: the commands of one operation go into one packet.
 
 use checker::{Function, Pipelines, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::register::CENTURY;
 use crate::connection::Connection;

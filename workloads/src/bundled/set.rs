@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Function, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use crate::connection::Connection;
 use crate::elements;

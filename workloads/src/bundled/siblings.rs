@@ -15,7 +15,7 @@
 use std::collections::BTreeSet;
 
 use checker::{Function, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use crate::connection::Connection;
 use crate::elements::integer;

@@ -17,7 +17,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::command::BrokenClient;
 use super::login::LOGIN_HINT;

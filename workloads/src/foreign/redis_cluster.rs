@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use checker::Function;
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::command::BrokenClient;
 use super::redirection::{Redirection, refuse_outside_address};

@@ -1,10 +1,10 @@
 //! Commands that concern only the connection: its protocol version, its name, its end.
 
 use bytes::Bytes;
+use resp::Protocol;
 
 use super::Refused;
 use super::refused::shown;
-use crate::client::resp::Protocol;
 
 /// A command that the connection answers itself.
 #[derive(Clone, Debug, PartialEq)]

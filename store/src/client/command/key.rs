@@ -1,10 +1,10 @@
 //! The string and expiry commands of Redis: each is an [`Operation`] and a format for its result.
 
 use bytes::Bytes;
+use resp::Reply;
 
 use super::Refused;
 use super::refused::shown;
-use crate::client::resp::Reply;
 use crate::operation::{
     Applied, Condition, Expiry, ExpiryCondition, Operation, parse_integer, sum,
 };

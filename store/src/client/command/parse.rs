@@ -22,7 +22,7 @@ pub enum Parsed {
 /// Parses the arguments of one request, of which the first is its name. Arguments that the command
 /// needs are moved out of the list.
 ///
-/// *Requires* at least one argument, as [`RequestDecoder`](crate::client::resp::RequestDecoder) returns.
+/// *Requires* at least one argument, as [`RequestDecoder`](resp::RequestDecoder) returns.
 pub fn parse(request: &mut [Bytes]) -> Result<Parsed, Refused> {
     let (name, arguments) = request.split_first_mut().ok_or(Refused::Syntax)?;
     let row = table::find(name).ok_or_else(|| Refused::unknown(name, arguments))?;
@@ -178,8 +178,8 @@ fn text(bytes: &Bytes) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::resp::Protocol;
     use crate::config::Level;
+    use resp::Protocol;
 
     fn asked(request: &str) -> Result<Parsed, String> {
         let mut words: Vec<Bytes> =

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use resp::{Stream, tls};
 use rustls::ServerConfig;
 use rustls::server::WebPkiClientVerifier;
 use tokio::io::AsyncWriteExt;
@@ -12,9 +13,8 @@ use tokio::net::TcpStream;
 
 use super::rights::Rights;
 use super::users::Users;
-use crate::client::resp;
 use crate::config::{Config, Right, TlsMode};
-use crate::net::{Lobby, Stream, Ticket, tls};
+use crate::net::{Lobby, Ticket};
 
 /// The number of connections that may be in the TLS handshake or waiting to log in.
 const LOGIN_CONNECTIONS: usize = 1024;

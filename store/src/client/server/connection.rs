@@ -4,6 +4,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use resp::{Arguments, ProtocolError, Reply};
 use tokio::sync::watch;
 
 use super::access::{Access, LOGIN_LIMITS, LOGIN_REQUESTS};
@@ -15,7 +16,6 @@ use super::socket::{Socket, SocketError};
 use super::users::Credentials;
 use super::{Limits, Sequencing, Service};
 use crate::client::command::{Command, ConnectionCommand, Parsed, Refused, parse};
-use crate::client::resp::{Arguments, ProtocolError, Reply};
 use crate::net::Ticket;
 
 /// An estimate of the memory that a command needs for each argument: its handle and its result.

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
+use resp::{Protocol, Reply};
 
 use super::rights::Rights;
 use crate::client::command::{ConnectionCommand, Parsed, Refused, names};
-use crate::client::resp::{Protocol, Reply};
 
 /// The state of a client's connection.
 #[derive(Debug)]

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use resp::{Arguments, Protocol, ProtocolError, Reply, RequestDecoder, Stream};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;
 use tokio_util::codec::Decoder;
@@ -18,9 +19,7 @@ use tokio_util::codec::Decoder;
 use super::Limits;
 use super::account::Account;
 use super::budget::OverBudget;
-use crate::client::resp::{Arguments, Protocol, ProtocolError, Reply, RequestDecoder};
 use crate::incoming::{ROOM_BYTES, make_room};
-use crate::net::Stream;
 
 /// Replies are sent when they reach this size, so that a long pipeline does not accumulate them.
 const FLUSH_BYTES: usize = 64 << 10;

@@ -12,13 +12,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use resp::Arguments;
 use ring::hmac;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep_until};
 
 use super::rights::Rights;
 use crate::client::command::Refused;
-use crate::client::resp::Arguments;
 use crate::config::{Auth, PasswordHash};
 
 /// A failed login takes at least this long, which slows down clients that retry at once.

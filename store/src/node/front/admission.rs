@@ -1,12 +1,12 @@
 //! Refuses commands under overload. A command is admitted or refused as a whole, and together with those
 //! that its connection runs concurrently, so a client is never refused because of its own requests.
 
+use resp::Reply;
 use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 
 use super::ClientHandler;
 use crate::client::command::{Command, Touched};
-use crate::client::resp::Reply;
 use crate::peer::traffic::Class;
 
 /// A command with more keys is judged by the first ones.

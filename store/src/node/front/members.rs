@@ -1,7 +1,8 @@
 //! The reply to `KV.MEMBERS`.
 
+use resp::Reply;
+
 use super::{ClientHandler, text};
-use crate::client::resp::Reply;
 
 impl ClientHandler {
     /// One entry for each member: what it is, and what this node believes of it.

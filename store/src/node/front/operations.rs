@@ -1,10 +1,10 @@
 //! Executes commands with an expiry or a condition, and `SCAN`.
 
 use bytes::Bytes;
+use resp::Reply;
 
 use super::{ClientHandler, all_or_uncertain, text, timed};
 use crate::client::command::{KeyCommand, ReplyFormat};
-use crate::client::resp::Reply;
 use crate::metrics::Request;
 use crate::operation::{Condition, Operation};
 use crate::replication::coordinator::Change;

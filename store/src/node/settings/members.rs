@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
+use resp::Address;
 use tokio::time::timeout;
 
 use crate::cluster::identity::Identity;
@@ -13,7 +14,6 @@ use crate::cluster::origin::contacts::Contacts;
 use crate::cluster::origin::credentials::Relation;
 use crate::cluster::origin::{Credentials, Origin};
 use crate::config::{Config, Member};
-use crate::net::Address;
 use crate::node::join::{self, ANSWER_TIMEOUT, CONNECT_TIMEOUT, ClusterState};
 use crate::node::{StartError, gate, maps};
 use crate::peer::Transport;

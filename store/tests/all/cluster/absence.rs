@@ -1,6 +1,6 @@
 //! Nodes that stop and return: hints, restarts, lost disks.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, MAJORITIES, assert_error, bulk, eventually, version_and_values};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, array, assert_error, bulk, version_and_values};
 

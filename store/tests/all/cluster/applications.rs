@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use futures_util::future::join_all;
+use resp::Reply;
 use store::Machine;
-use store::client::resp::Reply;
 use store::clock::{Clock, WallClock};
 
 use super::fleet::{Fleet, array, assert_error, bulk, eventually, text, version_and_values};

@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use resp::Reply;
 use store::backup::{
     ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Import, Restore,
     RestoreOptions,
 };
-use store::client::resp::Reply;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};

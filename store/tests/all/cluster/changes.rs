@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, bulk, eventually, text};
 

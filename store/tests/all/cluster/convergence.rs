@@ -1,6 +1,6 @@
 //! Replicas that become equal without any reads.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, version_and_values};
 

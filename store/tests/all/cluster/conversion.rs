@@ -1,6 +1,6 @@
 //! Keyspaces that get another policy and keep their values: online, or by a recovery.
 
-use store::client::resp::Reply;
+use resp::Reply;
 use store::node::recover_directory;
 use store::{Causality, Policy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

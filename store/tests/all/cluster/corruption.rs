@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use rand::SeedableRng as _;
 use rand::distr::{Alphanumeric, SampleString as _};
 use rand::rngs::Xoshiro256PlusPlus;
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::backup::{backup, stored};
 use super::fleet::{Fleet, bulk, eventually, version_and_values};

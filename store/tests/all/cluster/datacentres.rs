@@ -1,7 +1,7 @@
 //! Tests of a cluster in two data centres: where answers count, and what an outage of one changes.
 
+use resp::Reply;
 use store::Level;
-use store::client::resp::Reply;
 
 use super::fleet::{Fleet, MAJORITIES, assert_error, bulk};
 

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use store::client::resp::Reply;
+use resp::Reply;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use store::client::resp::Reply;
+use resp::Reply;
 use store::node::machine::Machine;
 use store::storage::lsm::vfs::ModelDisk;
 

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
+use resp::{Reply, ReplyDecoder, encode_request};
 use store::cluster::keyspaces::Keyspaces;
 use store::node::machine::Machine;
 use store::peer::frame::{Hello, ask_to_join, greet};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use resp::Reply;
 use store::backup::{ArchiveReader, Cluster, Restore, RestoreOptions};
-use store::client::resp::Reply;
 
 use super::fleet::{Fleet, eventually, version_and_values};
 

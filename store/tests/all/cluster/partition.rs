@@ -1,6 +1,6 @@
 //! Tests of partitions between nodes.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, MAJORITIES, assert_error, bulk, eventually, version_and_values};
 

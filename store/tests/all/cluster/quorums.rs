@@ -1,7 +1,7 @@
 //! Tests of reads and writes with a quorum, and of their errors without one.
 
 use bytes::Bytes;
-use store::client::resp::Reply;
+use resp::Reply;
 use store::peer::CallError;
 use store::peer::message::{Answer, Ask, ReplicaRead, ReplicaUpdate};
 

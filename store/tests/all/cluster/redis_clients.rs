@@ -1,6 +1,6 @@
 //! The expectations of Redis libraries: deletes last, pipelines keep their order, and scans stay cheap.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::applications::play;
 use super::fleet::{Fleet, array, assert_error, bulk, eventually, text, version_and_values};

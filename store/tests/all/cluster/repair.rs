@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, array, assert_error, version_and_values};
 

@@ -1,6 +1,6 @@
 //! Tests of concurrent writers in `siblings` keyspaces.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, MAJORITIES, assert_error, eventually, text, version_and_values};
 

@@ -1,6 +1,6 @@
 //! Tombstones are kept as long as any node may need them, and then reaped.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::fleet::{Fleet, MAJORITIES, bulk, eventually, version_and_values};
 

@@ -1,8 +1,8 @@
 //! Clusters restarted with another `n`, other members or weights: no acknowledged write is lost,
 //! and no deleted key returns.
 
+use resp::Reply;
 use store::Config;
-use store::client::resp::Reply;
 
 use super::fleet::{Fleet, assert_error, bulk, eventually};
 

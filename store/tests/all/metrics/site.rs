@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use store::client::resp::{Reply, ReplyDecoder, encode_request};
+use resp::{Reply, ReplyDecoder, encode_request};
 use store::replication::layout;
 use store::storage::engine::{Batch, Engine};
 use store::storage::lsm::{Lsm, Options};

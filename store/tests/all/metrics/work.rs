@@ -1,6 +1,6 @@
 //! Tests that a node's work appears in its metrics.
 
-use store::client::resp::Reply;
+use resp::Reply;
 use tokio::net::TcpStream;
 
 use super::exposition::Exposition;

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use checker::Value;
-use store::client::resp::Reply;
+use resp::Reply;
 
 use super::{Attempt, Failure, OVERDRAWN, Session, TransactionConnector, has_writes};
 use crate::connection::Connection;

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use resp::Reply;
 use store::Node;
-use store::client::resp::Reply;
 
 use super::{
     Fleet, assert_healthy, cluster, cluster_with, eventually, fill, identity, refused_start,

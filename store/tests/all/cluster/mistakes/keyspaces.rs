@@ -1,6 +1,6 @@
 //! Keyspaces that change online, and files that disagree about them.
 
-use store::client::resp::Reply;
+use resp::Reply;
 use store::replication::layout;
 use store::storage::engine::{Batch, Engine};
 use store::storage::lsm::{Lsm, Options};

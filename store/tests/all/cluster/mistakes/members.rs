@@ -1,6 +1,6 @@
 //! Members that die during a change, and commands that are repeated or sent to the wrong node.
 
-use store::client::resp::Reply;
+use resp::Reply;
 use store::{Config, Keyspace, Policy};
 
 use super::{

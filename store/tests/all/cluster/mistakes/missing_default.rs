@@ -1,6 +1,6 @@
 //! Files without `default`, whose other keys would have one replica.
 
-use store::client::resp::Reply;
+use resp::Reply;
 
 use crate::cluster::fleet::{Fleet, MAJORITIES, bulk};
 

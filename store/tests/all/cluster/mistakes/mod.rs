@@ -10,7 +10,7 @@ mod outdated_files;
 mod slow_disks;
 mod votes;
 
-use store::client::resp::Reply;
+use resp::Reply;
 use store::cluster::map::ClusterMap;
 
 use super::changes::{all_are_there, cluster, cluster_with};

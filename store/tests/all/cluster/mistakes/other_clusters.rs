@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use futures_util::StreamExt;
-use store::client::resp::Reply;
+use resp::Reply;
 use store::peer::frame::{Hello, greet, welcome};
 use tokio::net::{TcpListener, TcpStream};
 

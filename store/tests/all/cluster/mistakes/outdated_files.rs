@@ -1,6 +1,6 @@
 //! Nodes whose files are from before a change, and whose directories have forgotten it.
 
-use store::client::resp::Reply;
+use resp::Reply;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 

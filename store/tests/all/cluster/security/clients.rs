@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use store::client::ConnectOptions;
+use resp::ConnectOptions;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
@@ -95,7 +95,7 @@ async fn during_a_migration_old_and_new_clients_share_the_port() {
 }
 
 /// Connects through a proxy, because the certificates are for `localhost`.
-async fn connect_tls(proxy: &Wire) -> std::io::Result<store::net::Stream> {
+async fn connect_tls(proxy: &Wire) -> std::io::Result<resp::Stream> {
     let options = ConnectOptions::default().with_tls(&pem("a-ca"))?.with_login("root", b"root");
     options.endpoint(format!("localhost:{}", proxy.address.port()).parse().unwrap()).connect().await
 }

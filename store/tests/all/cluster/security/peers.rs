@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use resp::Reply;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
 use store::Config;
-use store::client::resp::Reply;
 use store::peer::frame::{HandshakeError, Hello, ask_to_join};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
