@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use checker::Function;
+use checker::quorum::Level;
 
 use crate::client::Connector;
 use crate::promise::Datatype;
@@ -80,9 +81,9 @@ pub struct ClientOptions {
     /// Whether a read-only transaction of SQL is a single statement.
     pub batches_reads: bool,
     /// The read quorum of each request. `None`: the client's own.
-    pub r: Option<store::Level>,
+    pub r: Option<Level>,
     /// The write quorum of each request. `None`: the client's own.
-    pub w: Option<store::Level>,
+    pub w: Option<Level>,
     /// The accounts of transfers.
     pub(crate) accounts: Option<Accounts>,
 }

@@ -73,6 +73,7 @@ mod with_command;
 pub mod workload;
 mod write_once;
 
+pub use checker::quorum::Level;
 pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
@@ -94,7 +95,7 @@ pub use request_error::{RequestError, classify};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
-pub use store::Level;
+
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,

@@ -1,5 +1,5 @@
-//! What checkers return: findings, their signatures, waivers, the rule for a verdict, isolation levels, and the
-//! shrinking of counterexamples.
+//! What checkers return: findings, their signatures, waivers, the rule for a verdict, isolation and consistency
+//! levels, and the shrinking of counterexamples.
 
 pub(crate) mod checker;
 pub(crate) mod conflicts;
@@ -8,6 +8,7 @@ pub mod finding;
 pub mod level;
 pub(crate) mod needs;
 pub(crate) mod obligation;
+pub mod quorum;
 pub(crate) mod ruling;
 pub mod shrink;
 pub(crate) mod signature;

@@ -1,58 +1,7 @@
-//! Consistency levels, and what quorum theory derives from them: who is served, and whether reads see writes.
-//!
-//! Both follow from one question: do these replicas of each data centre make a quorum for a client in that one?
+//! Whether read and write quorums overlap, so that reads see writes.
 
-use std::fmt;
-
+use checker::quorum::Level;
 use itertools::Itertools as _;
-
-/// The replicas that a request waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Level {
-    /// This many, wherever they are.
-    Count(u8),
-    /// One, wherever it is.
-    One,
-    /// A majority of all.
-    Quorum,
-    /// All.
-    All,
-    /// One in the client's data centre.
-    LocalOne,
-    /// A majority in the client's data centre.
-    LocalQuorum,
-    /// All in the client's data centre.
-    LocalAll,
-    /// A majority in each data centre.
-    EachQuorum,
-}
-
-impl Level {
-    /// Returns the fewest answers that suffice in the first data centre, given the `replicas` of each.
-    pub fn size(self, replicas: &[u8]) -> u8 {
-        let all: u8 = replicas.iter().sum();
-        match self {
-            Level::Count(count) => count,
-            Level::One | Level::LocalOne => 1,
-            Level::Quorum => all / 2 + 1,
-            Level::All => all,
-            Level::LocalQuorum => replicas[0] / 2 + 1,
-            Level::LocalAll => replicas[0],
-            Level::EachQuorum => replicas.iter().map(|it| it / 2 + 1).sum(),
-        }
-    }
-
-    /// Whether these `answers` of the `replicas` in each data centre suffice for a client in the one at `home`.
-    pub(super) fn is_met(self, answers: &[u8], replicas: &[u8], home: usize) -> bool {
-        let is_met_in = |at: usize| answers[at] >= self.size(&replicas[at..=at]);
-        match self {
-            Level::LocalOne | Level::LocalQuorum | Level::LocalAll => is_met_in(home),
-            Level::EachQuorum => (0..replicas.len()).all(is_met_in),
-            _ => answers.iter().sum::<u8>() >= self.size(replicas),
-        }
-    }
-}
 
 /// Whether the replicas cannot be split into a read quorum and a write quorum, wherever the two clients are.
 pub(super) fn overlap([read, write]: [Level; 2], replicas: &[u8]) -> bool {
@@ -65,27 +14,6 @@ pub(super) fn overlap([read, write]: [Level; 2], replicas: &[u8]) -> bool {
     })
 }
 
-impl fmt::Display for Level {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Level::Count(count) => return count.fmt(f),
-            Level::One => "ONE",
-            Level::Quorum => "QUORUM",
-            Level::All => "ALL",
-            Level::LocalOne => "LOCAL_ONE",
-            Level::LocalQuorum => "LOCAL_QUORUM",
-            Level::LocalAll => "LOCAL_ALL",
-            Level::EachQuorum => "EACH_QUORUM",
-        })
-    }
-}
-
-impl serde::Serialize for Level {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::Level::{All, Count, EachQuorum, LocalOne, LocalQuorum, Quorum};
@@ -94,7 +22,7 @@ mod tests {
     #[test]
     fn in_one_data_centre_quorums_overlap_if_r_and_w_exceed_n() {
         for (n, r, w) in itertools::iproduct!(1..=5, 1..=5, 1..=5) {
-            assert_eq!(overlap([Count(r), Count(w)], &[n]), r + w > n, "N={n} R={r} W={w}");
+            assert_eq!(overlap([Count(r), Count(w)], &[n as u8]), r + w > n, "N={n} R={r} W={w}");
         }
         assert!(overlap([LocalQuorum, LocalQuorum], &[3]));
     }

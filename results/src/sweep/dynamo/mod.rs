@@ -34,7 +34,6 @@ use self::availability::Availability;
 use self::cart::Cart;
 use self::convergence::Convergence;
 use self::freshness::Cost;
-pub use self::level::Level;
 pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
 use super::{Cell, PropertyVerdict, Samples, Share, Sweep};
 use crate::directory::{RunDirectory, write_report};

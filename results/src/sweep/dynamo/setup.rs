@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use checker::quorum::Level;
 use itertools::Itertools as _;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
-use super::level::{self, Level};
+use super::level;
 
 /// The conditions of all experiments.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -138,11 +139,17 @@ pub struct Keyspace {
     /// Operations per second.
     pub rate: u32,
     /// The levels of reads and writes, unless both are numbers. `r` and `w` are their sizes in the first data centre.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "serialize_as_text")]
     pub levels: Option<[Level; 2]>,
     /// Whether the target may answer with fewer replicas than were asked for.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_best_effort: bool,
+}
+
+/// `dynamo.json` has numbers of replicas as strings, like the named levels beside them.
+#[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+fn serialize_as_text<S: Serializer>(levels: &Option<[Level; 2]>, to: S) -> Result<S::Ok, S::Error> {
+    levels.map(|pair| pair.map(|it| it.to_string())).serialize(to)
 }
 
 impl Keyspace {
@@ -153,7 +160,7 @@ impl Keyspace {
 
     /// Returns the levels of reads and writes.
     pub fn levels(self) -> [Level; 2] {
-        self.levels.unwrap_or([Level::Count(self.r), Level::Count(self.w)])
+        self.levels.unwrap_or([self.r, self.w].map(|it| Level::Count(it.into())))
     }
 
     /// Returns its name in suites and histories.

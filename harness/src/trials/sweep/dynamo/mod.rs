@@ -14,9 +14,9 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
-use results::sweep::dynamo::{self, Experiment, Keyspace, Setup};
-use store::Level;
+use results::sweep::dynamo::{Experiment, Keyspace, Setup};
 use store::config::Quorum;
+use workloads::Level;
 
 use self::cluster::Cluster;
 use self::subject::Control;
@@ -277,8 +277,8 @@ impl Experiments<'_> {
         rate: u32,
     ) -> Keyspace {
         let is_named = levels.iter().any(|it| !matches!(it, Level::Count(_)));
-        let levels = levels.map(reported_level);
-        let sizes = levels.map(|it| it.size(&self.cluster.replicas));
+
+        let sizes = levels.map(|it| it.size(&self.cluster.replicas) as u8);
         let mut keyspace = Keyspace::new(experiment, sizes, is_sloppy, rate);
         keyspace.levels = is_named.then_some(levels);
         keyspace.is_best_effort = !self.is_bundled() && !self.quorums.strict;
@@ -290,20 +290,6 @@ impl Experiments<'_> {
             return !is_sloppy || self.is_bundled() && setup.nodes > setup.n;
         }
         self.options.quorum.iter().any(|it| (*it == Quorum::Sloppy) == is_sloppy)
-    }
-}
-
-/// *Requires* that a count is at most N.
-fn reported_level(level: Level) -> dynamo::Level {
-    match level {
-        Level::Count(count) => dynamo::Level::Count(count as u8),
-        Level::One => dynamo::Level::One,
-        Level::Quorum => dynamo::Level::Quorum,
-        Level::All => dynamo::Level::All,
-        Level::LocalOne => dynamo::Level::LocalOne,
-        Level::LocalQuorum => dynamo::Level::LocalQuorum,
-        Level::LocalAll => dynamo::Level::LocalAll,
-        Level::EachQuorum => dynamo::Level::EachQuorum,
     }
 }
 

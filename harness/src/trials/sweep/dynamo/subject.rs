@@ -1,7 +1,7 @@
 //! The database that the built-in table measures, and how its R and W are set.
 
 use anyhow::{Result, bail};
-use store::Level;
+use workloads::Level;
 
 use crate::plan::suite::Suite;
 use crate::plan::suite::variables::{self, Values};

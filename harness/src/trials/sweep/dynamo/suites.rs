@@ -262,7 +262,7 @@ impl Experiments<'_> {
             }
         }
         if self.control == Control::Request {
-            [options["r"], options["w"]] = keyspace.levels().map(|it| json!(it));
+            [options["r"], options["w"]] = keyspace.levels().map(|it| json!(it.to_string()));
         }
         json!({ "register": options })
     }
