@@ -25,9 +25,10 @@ pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
 pub use workloads::{
     BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
-    Connector, Datatype, Driver, Generator, Invocation, Leadership, OperationKind, Operations,
-    OptionsError, Protocol, Variation, Workload, WorkloadOptions, antithesis::Assertions,
-    registry::register as register_workload, test_template::QuietRequests,
+    Connector, Datatype, Driver, FinalReads, Generator, Invocation, Leadership, OperationKind,
+    Operations, OptionsError, OwnOperations, Protocol, RunHooks, Variation, Workload, WorkloadInfo,
+    WorkloadOptions, antithesis::Assertions, registry::register as register_workload,
+    test_template::QuietRequests,
 };
 
 #[doc(inline)]

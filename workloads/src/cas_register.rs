@@ -23,7 +23,8 @@ use crate::activity::FullActivity;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{
-    Datatype, Generator, Invocation, KeyProperty, Variation, Workload, WorkloadOptions, promise,
+    Datatype, Generator, Invocation, KeyProperty, Variation, Workload, WorkloadInfo,
+    WorkloadOptions, promise,
 };
 
 /// The share of compare-and-sets that expect one of the last three values written, seen or not.
@@ -54,20 +55,9 @@ impl CasRegisterOptions {
 }
 
 impl Workload for CasRegisterOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Register
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Read, Function::Write, Function::Cas, Function::ReadReplica]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Read, Function::Write, Function::Cas, Function::ReadReplica];
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Register, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {

@@ -10,7 +10,7 @@ use crate::client::Connector;
 use crate::promise::Datatype;
 use crate::set::Adds;
 use crate::transactions::{Accounts, SqlIsolation};
-use crate::workload::Workload;
+use crate::workload::{Workload, WorkloadInfo};
 
 /// The clients of one database.
 ///
@@ -125,7 +125,7 @@ pub fn connector(
     driver: &dyn Driver,
     nodes: &[SocketAddr],
 ) -> Result<Arc<dyn Connector>, Unsupported> {
-    select(workload, driver, nodes, workload.reads_from_replicas())
+    select(workload, driver, nodes, workload.describe().reads_from_replicas)
 }
 
 /// Returns the connector for final reads, whose clients read from whichever node they connect to.
@@ -143,15 +143,16 @@ fn select(
     nodes: &[SocketAddr],
     replica_reads: bool,
 ) -> Result<Arc<dyn Connector>, Unsupported> {
-    if let Some(connector) = workload.own_connector(nodes) {
+    if let Some(connector) = workload.own_operations().and_then(|it| it.connector(nodes)) {
         return Ok(connector);
     }
-    let (datatype, functions) = (workload.datatype(), workload.operations());
+    let WorkloadInfo { name, datatype, operations: functions, client_options: options, .. } =
+        workload.describe();
     let missing: Vec<_> =
         functions.iter().filter(|f| !driver.supports(datatype, f)).cloned().collect();
     if functions.is_empty() || !missing.is_empty() {
-        return Err(Unsupported { workload: workload.name(), datatype, missing });
+        return Err(Unsupported { workload: name, datatype, missing });
     }
-    let (options, nodes) = (workload.client_options(), nodes.to_vec());
+    let nodes = nodes.to_vec();
     Ok(driver.connector(&Operations { datatype, functions, options, replica_reads, nodes }))
 }

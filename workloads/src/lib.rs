@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! WorkloadSpec --build--> Workload --generator(rng)--> Generator --next--> Invocation
-//!                                  --operations------> Driver --> Client --invoke--> Completion
+//!                                  --describe--------> Driver --> Client --invoke--> Completion
 //!                                  --checkers--------> Finding
 //! ```
 //!
@@ -42,6 +42,7 @@ pub mod etcd;
 #[doc(hidden)]
 pub mod exported;
 mod filler;
+mod final_reads;
 pub mod foreign;
 pub mod generator;
 mod http_connection;
@@ -55,6 +56,7 @@ pub mod objects;
 mod operation_kind;
 pub mod options;
 mod overwriting;
+mod own_operations;
 pub mod pipeline;
 mod process_group;
 pub mod promise;
@@ -89,17 +91,18 @@ pub use promise::{Datatype, KeyProperty};
 pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
 pub use registry::WorkloadOptions;
-#[doc(hidden)]
 pub use reply_parts::{ReplyPart, SplitReply};
 pub use request_error::{RequestError, classify};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
 
+pub use final_reads::FinalReads;
+pub use own_operations::{OwnOperations, RunHooks};
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     TransactionProperty, WriteSkewOptions,
 };
 pub use variation::Variation;
-pub use workload::Workload;
+pub use workload::{Workload, WorkloadInfo};

@@ -23,7 +23,7 @@ use crate::overwriting::{Overwriting, unchecked_deletes};
 use crate::promise::{Datatype, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::Workload;
+use crate::{Workload, WorkloadInfo};
 
 key_options! {
     MvRegisterOptions, "mv-register",
@@ -52,12 +52,9 @@ impl MvRegisterOptions {
 }
 
 impl Workload for MvRegisterOptions {
-    fn name(&self) -> &'static str {
-        MvRegisterOptions::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Read, Function::Write, Function::Delete, Function::ReadReplica];
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Siblings, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -74,18 +71,6 @@ impl Workload for MvRegisterOptions {
         })
     }
 
-    fn datatype(&self) -> Datatype {
-        Datatype::Siblings
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Read, Function::Write, Function::Delete, Function::ReadReplica]
-    }
-
-    fn gaps(&self, history: &History) -> Vec<Gap> {
-        unchecked_deletes(&self.keyspace, history).into_iter().collect()
-    }
-
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         panel(
             self.properties(),
@@ -95,5 +80,9 @@ impl Workload for MvRegisterOptions {
             budget,
             Conflicts::RealTime,
         )
+    }
+
+    fn gaps(&self, history: &History) -> Vec<Gap> {
+        unchecked_deletes(&self.keyspace, history).into_iter().collect()
     }
 }

@@ -23,7 +23,7 @@ use crate::options::{self, OptionsError};
 use crate::promise::Datatype;
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::Workload;
+use crate::{OwnOperations, Workload, WorkloadInfo};
 
 /// The keys of one pipeline, as its commands name them.
 const KEYS: [&str; 4] = ["a", "b", "c", "d"];
@@ -95,45 +95,45 @@ impl WorkloadOptions for PipelineOptions {
 struct Pipeline(PipelineOptions);
 
 impl Workload for Pipeline {
-    fn name(&self) -> &'static str {
-        PipelineOptions::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.0.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let observe = (self.0.observe_ratio > 0.0).then(|| Function::named("observe"));
+        let operations =
+            [Function::named("pipeline"), Function::ReadReplica].into_iter().chain(observe);
+        WorkloadInfo {
+            client_options: ClientOptions { expiry: self.0.expiry, ..ClientOptions::default() },
+            ..WorkloadInfo::new(
+                PipelineOptions::NAME,
+                &self.0.keyspace,
+                Datatype::Register,
+                operations,
+            )
+        }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         Box::new(PipelineGenerator { rng, options: self.0.clone(), pipelines: 0 })
     }
 
-    fn datatype(&self) -> Datatype {
-        Datatype::Register
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        let observe = (self.0.observe_ratio > 0.0).then(|| Function::named("observe"));
-        [Function::named("pipeline"), Function::ReadReplica].into_iter().chain(observe).collect()
-    }
-
-    fn client_options(&self) -> ClientOptions {
-        ClientOptions { expiry: self.0.expiry, ..ClientOptions::default() }
-    }
-
-    /// A pipeline succeeds as soon as its first command does.
-    fn classify(&self, _: &Function, _: &str, argument: &Value) -> Option<OperationKind> {
-        let Value::Text(commands) = argument else { return None };
-        (commands.starts_with("SET") || commands.starts_with("MSET"))
-            .then_some(OperationKind::Update)
-    }
-
     fn checkers(&self, replicas: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        let keyspace = self.keyspace();
+        let keyspace = self.0.keyspace.as_str();
         vec![
             Box::new(Activity::new(keyspace)),
             Box::new(Pipelines::new(keyspace)),
             Box::new(Convergence::new(keyspace).with_replicas(replicas)),
         ]
+    }
+
+    fn own_operations(&self) -> Option<&dyn OwnOperations> {
+        Some(self)
+    }
+}
+
+impl OwnOperations for Pipeline {
+    /// A pipeline succeeds as soon as its first command does.
+    fn classify(&self, _: &Function, _: &str, argument: &Value) -> Option<OperationKind> {
+        let Value::Text(commands) = argument else { return None };
+        (commands.starts_with("SET") || commands.starts_with("MSET"))
+            .then_some(OperationKind::Update)
     }
 }
 

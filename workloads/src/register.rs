@@ -20,15 +20,15 @@ use checker::{Budget, Checker, Conflicts, Function, Gap, History, Keyspace};
 use rand::rngs::ChaCha8Rng;
 
 use crate::driver::ClientOptions;
-use crate::generator::{Generator, Invocation};
+use crate::generator::Generator;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
 use crate::promise::{Datatype, KeyProperty, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::{Workload, replica_reads};
 use crate::write_once::WriteOnce;
+use crate::{Workload, WorkloadInfo};
 
 key_options! {
     RegisterOptions, "register", "Registers that are read, overwritten and deleted.",
@@ -130,12 +130,20 @@ impl RegisterOptions {
 }
 
 impl Workload for RegisterOptions {
-    fn name(&self) -> &'static str {
-        RegisterOptions::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let always = [Function::Read, Function::Write, Function::ReadReplica];
+        let operations = always.into_iter().chain(self.has_deletes().then_some(Function::Delete));
+        WorkloadInfo {
+            final_keys: self.final_keys.map(usize::from),
+            client_options: ClientOptions {
+                long_values: self.long_values,
+                expiry: self.expiry,
+                r: self.r,
+                w: self.w,
+                ..ClientOptions::default()
+            },
+            ..WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Register, operations)
+        }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -156,36 +164,6 @@ impl Workload for RegisterOptions {
         })
     }
 
-    fn datatype(&self) -> Datatype {
-        Datatype::Register
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        let always = [Function::Read, Function::Write, Function::ReadReplica];
-        always.into_iter().chain(self.has_deletes().then_some(Function::Delete)).collect()
-    }
-
-    fn final_reads(&self, keys: &[String]) -> Vec<Invocation> {
-        let mut reads = replica_reads(&self.keyspace, keys);
-        reads.truncate(self.final_keys.map_or(usize::MAX, usize::from));
-        reads
-    }
-
-    fn gaps(&self, history: &History) -> Vec<Gap> {
-        let deletes = unchecked_deletes(&self.keyspace, history);
-        deletes.into_iter().chain(self.skewed_updates(history).map(Gap::Scope)).collect()
-    }
-
-    fn client_options(&self) -> ClientOptions {
-        ClientOptions {
-            long_values: self.long_values,
-            expiry: self.expiry,
-            r: self.r,
-            w: self.w,
-            ..ClientOptions::default()
-        }
-    }
-
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         panel(
             self.properties(),
@@ -195,6 +173,11 @@ impl Workload for RegisterOptions {
             budget,
             self.conflicts,
         )
+    }
+
+    fn gaps(&self, history: &History) -> Vec<Gap> {
+        let deletes = unchecked_deletes(&self.keyspace, history);
+        deletes.into_iter().chain(self.skewed_updates(history).map(Gap::Scope)).collect()
     }
 }
 
@@ -208,6 +191,6 @@ mod tests {
         assert!(parse("{ final-keys: 1 }").validate().is_err());
         let options = parse("{ final-keys: 1, checkers: [stale-reads] }");
         options.validate().unwrap();
-        assert_eq!(options.final_reads(&["register:1".into(), "register:2".into()]).len(), 1);
+        assert_eq!(options.describe().replica_reads(&["register:1", "register:2"]).len(), 1);
     }
 }

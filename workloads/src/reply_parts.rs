@@ -24,23 +24,23 @@ pub type SplitReply = Box<dyn Fn(&Invocation, &Value) -> Vec<ReplyPart> + Send +
 
 impl ReplyPart {
     /// Returns a part that shows no indeterminate update.
-    pub(crate) fn certain(value: Value) -> ReplyPart {
+    pub fn certain(value: Value) -> ReplyPart {
         ReplyPart::itemized(value, Vec::new())
     }
 
     /// Returns a part that shows exactly these updates, each of which has added a number.
-    pub(crate) fn itemized(rest: Value, added: Vec<i64>) -> ReplyPart {
+    pub fn itemized(rest: Value, added: Vec<i64>) -> ReplyPart {
         let indeterminate = added.into_iter().map(Value::Int).collect();
         ReplyPart { rest: Some(rest), indeterminate, is_itemized: true }
     }
 
     /// Returns a part that may be due to an indeterminate update as a whole.
-    pub(crate) fn replaced(value: Value) -> ReplyPart {
+    pub fn replaced(value: Value) -> ReplyPart {
         ReplyPart { rest: None, indeterminate: vec![value], is_itemized: false }
     }
-}
 
-/// Splits the replies of a workload that does not know the effects of its updates.
-pub(crate) fn opaque() -> SplitReply {
-    Box::new(|_, reply| vec![ReplyPart::replaced(reply.clone())])
+    /// Splits the replies of a workload that does not know the effects of its updates.
+    pub fn opaque() -> SplitReply {
+        Box::new(|_, reply| vec![ReplyPart::replaced(reply.clone())])
+    }
 }

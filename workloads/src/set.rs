@@ -19,11 +19,10 @@ use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::options;
 use crate::promise::{Datatype, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::Workload;
+use crate::{Workload, WorkloadInfo, options};
 
 /// A set of this many elements has 3.9 KB as text, well below the largest value that the store
 /// accepts.
@@ -77,34 +76,22 @@ impl SetOptions {
 }
 
 impl Workload for SetOptions {
-    fn name(&self) -> &'static str {
-        SetOptions::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Read, Function::Add, Function::ReadReplica];
+        WorkloadInfo {
+            client_options: ClientOptions {
+                adds: self.adds,
+                count_siblings: self.count_siblings,
+                ..ClientOptions::default()
+            },
+            ..WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Set, operations)
+        }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let SetOptions { keyspace, keys, ops_per_key, read_ratio, .. } = self;
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key);
         Box::new(SetGenerator { rng, keys, read_ratio: *read_ratio })
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Set
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Read, Function::Add, Function::ReadReplica]
-    }
-
-    fn client_options(&self) -> ClientOptions {
-        ClientOptions {
-            adds: self.adds,
-            count_siblings: self.count_siblings,
-            ..ClientOptions::default()
-        }
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

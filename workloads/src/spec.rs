@@ -166,7 +166,7 @@ impl WorkloadSpec {
     /// Returns the programs that check the history: the workload's own, and the suite's `check-command`.
     pub fn checker_commands(&self) -> Vec<CheckerCommand> {
         let added = if let Self::WithCommand(spec) = self { Some(spec.command()) } else { None };
-        self.build().checker_command().into_iter().chain(added).collect()
+        self.build().describe().checker_command.into_iter().chain(added).collect()
     }
 
     /// Returns the variant with the workload's own options. Match on this to tell workloads apart.

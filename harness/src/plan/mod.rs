@@ -223,8 +223,8 @@ fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut seated = Vec::new();
     for (workload, load) in suite.workloads.iter().enumerate() {
         // By chance all clients could be at replicas, where none would write.
-        let is_spread =
-            load.placement == Placement::Any && load.workload.build().reads_from_replicas();
+        let is_spread = load.placement == Placement::Any
+            && load.workload.build().describe().reads_from_replicas;
         let names = suite.nodes_of(&load.placement);
         for number in 0..load.clients {
             let nodes = match if is_spread { &Placement::PerNode } else { &load.placement } {

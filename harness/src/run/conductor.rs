@@ -4,7 +4,7 @@ use anyhow::Result;
 use checker::Reason;
 use checker::notes::{MarkHits, Marks};
 use results::events::Journal;
-use workloads::{Invocation, Workload};
+use workloads::{Invocation, RunHooks, Workload};
 
 use crate::cluster::off_disk::find_late_recovery;
 use crate::cluster::{Cluster, marks};
@@ -78,7 +78,10 @@ impl<'r> Conductor<'r> {
         let mut target = await_quiescence(supervisor, &mut timer).await?;
 
         containers.await_self_driven(supervisor).await?;
-        invoke_serially(supervisor, "checks", |workload| workload.last()).await?;
+        invoke_serially(supervisor, "checks", |it| {
+            it.hooks().map_or_default(RunHooks::final_checks)
+        })
+        .await?;
         containers.record_gaps(supervisor)?;
         let is_quiescent = loop {
             let Some(state) = target else { break false };

@@ -131,8 +131,8 @@ async fn conduct(
     let plan = containers.plan.as_ref().unwrap_or(plan);
     let clients = await_service(plan, &mut cluster).await?;
     let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
-    for workload in &clients.workloads {
-        workload.keep_output_in(&directory.outputs());
+    for hooks in clients.workloads.iter().filter_map(|it| it.hooks()) {
+        hooks.keep_output_in(&directory.outputs());
     }
     let (leader_watch, clock) = (cluster.watch_leaders(), Clock::start());
     journal.record_origin(clock.beginning().into_std(), clock.origin);

@@ -23,8 +23,8 @@ use crate::keys::ActiveKeys;
 use crate::options::{self, OptionsError, refuse_unless};
 use crate::with_command::{SECONDS_DEFAULT, SECONDS_MAX};
 use crate::{
-    CheckerCommand, Generator, Invocation, KeyProperty, OperationKind, Variation, Workload,
-    WorkloadOptions, json, promise,
+    CheckerCommand, Datatype, FinalReads, Generator, Invocation, KeyProperty, OperationKind,
+    OwnOperations, Variation, Workload, WorkloadInfo, WorkloadOptions, json, promise,
 };
 
 /// Names that the client protocol or the history format uses.
@@ -182,25 +182,16 @@ impl WorkloadOptions for CustomOptions {
 }
 
 impl Workload for CustomOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        self.operations.iter().map(CustomOperation::function).collect()
-    }
-
-    fn classify(&self, f: &Function, _: &str, argument: &checker::Value) -> Option<OperationKind> {
-        let Function::Other(name) = Function::named(f.name()) else {
-            return OperationKind::of(f, argument);
-        };
-        // The suite's `poll` or `renew` need not mean what it does in a built-in workload.
-        let is_final = self.operations.iter().any(|it| it.r#final && it.name == name);
-        Some(if is_final { OperationKind::Read } else { OperationKind::Named(name) })
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = self.operations.iter().map(CustomOperation::function);
+        WorkloadInfo {
+            checker_command: (!self.check_command.is_empty()).then(|| CheckerCommand {
+                keyspace: self.keyspace.clone(),
+                words: self.check_command.clone(),
+                timeout: Duration::from_secs(self.check_seconds),
+            }),
+            ..WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Custom, operations)
+        }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -210,27 +201,6 @@ impl Workload for CustomOptions {
         };
         let operations = self.operations.iter().map(parse).collect();
         Box::new(CustomGenerator { rng, keys, infos_per_key: self.infos_per_key, operations })
-    }
-
-    fn restore(&self, parsed: Invocation) -> Invocation {
-        let declared = self.operations.iter().find(|it| Function::named(&it.name) == parsed.f);
-        let Some(declared) = declared else { return parsed };
-        let value = Argument::parse(&declared.value)
-            .and_then(|it| json::exact(&it.restore(&serde_json::json!(parsed.value))?));
-        Invocation { f: declared.function(), key: parsed.key, value: value.unwrap_or(parsed.value) }
-    }
-
-    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
-        let reads = |key: &str| {
-            let key = key.to_owned();
-            let finals = self.operations.iter().filter(|it| it.r#final);
-            finals.map(move |it| Invocation {
-                f: it.function(),
-                key: key.clone(),
-                value: checker::Value::Nil,
-            })
-        };
-        history.keys(&self.keyspace).into_iter().flat_map(reads).collect()
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
@@ -256,12 +226,46 @@ impl Workload for CustomOptions {
         std::iter::once(activity).chain(self.checkers.iter().map(checker)).collect()
     }
 
-    fn checker_command(&self) -> Option<CheckerCommand> {
-        (!self.check_command.is_empty()).then(|| CheckerCommand {
-            keyspace: self.keyspace.clone(),
-            words: self.check_command.clone(),
-            timeout: Duration::from_secs(self.check_seconds),
-        })
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+
+    fn own_operations(&self) -> Option<&dyn OwnOperations> {
+        Some(self)
+    }
+}
+
+impl FinalReads for CustomOptions {
+    fn transactions(&self, history: &History) -> Vec<Invocation> {
+        let reads = |key: &str| {
+            let key = key.to_owned();
+            let finals = self.operations.iter().filter(|it| it.r#final);
+            finals.map(move |it| Invocation {
+                f: it.function(),
+                key: key.clone(),
+                value: checker::Value::Nil,
+            })
+        };
+        history.keys(&self.keyspace).into_iter().flat_map(reads).collect()
+    }
+}
+
+impl OwnOperations for CustomOptions {
+    fn classify(&self, f: &Function, _: &str, argument: &checker::Value) -> Option<OperationKind> {
+        let Function::Other(name) = Function::named(f.name()) else {
+            return OperationKind::of(f, argument);
+        };
+        // The suite's `poll` or `renew` need not mean what it does in a built-in workload.
+        let is_final = self.operations.iter().any(|it| it.r#final && it.name == name);
+        Some(if is_final { OperationKind::Read } else { OperationKind::Named(name) })
+    }
+
+    fn restore(&self, parsed: Invocation) -> Invocation {
+        let declared = self.operations.iter().find(|it| Function::named(&it.name) == parsed.f);
+        let Some(declared) = declared else { return parsed };
+        let value = Argument::parse(&declared.value)
+            .and_then(|it| json::exact(&it.restore(&serde_json::json!(parsed.value))?));
+        Invocation { f: declared.function(), key: parsed.key, value: value.unwrap_or(parsed.value) }
     }
 }
 

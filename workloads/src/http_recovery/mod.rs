@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 pub use self::tracker::RecoveryTracker;
 use crate::options::{self, refuse_unless};
 use crate::{
-    ChaCha8Rng, Connector, Generator, Invocation, OptionsError, Workload, WorkloadOptions,
+    ChaCha8Rng, Connector, Datatype, Generator, Invocation, OptionsError, OwnOperations, RunHooks,
+    Workload, WorkloadInfo, WorkloadOptions,
 };
 
 /// Options of the workload `http`.
@@ -79,12 +80,8 @@ impl WorkloadOptions for HttpOptions {
 }
 
 impl Workload for HttpOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Custom, [])
     }
 
     fn generator(&self, _: ChaCha8Rng) -> Box<dyn Generator> {
@@ -92,20 +89,32 @@ impl Workload for HttpOptions {
         Box::new(PathGenerator { keys, sent_by_worker: BTreeMap::new() })
     }
 
-    fn own_connector(&self, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        Some(Arc::new(client::HttpConnector(self.clone())))
-    }
-
-    fn recovery_tracker(&self) -> Option<RecoveryTracker> {
-        Some(RecoveryTracker::new(self))
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(finding::HttpRecovery(self.clone()))]
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
         finding::not_checked(self, history).into_iter().map(Gap::Scope).collect()
     }
 
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(finding::HttpRecovery(self.clone()))]
+    fn own_operations(&self) -> Option<&dyn OwnOperations> {
+        Some(self)
+    }
+}
+
+impl OwnOperations for HttpOptions {
+    fn connector(&self, _: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        Some(Arc::new(client::HttpConnector(self.clone())))
+    }
+
+    fn hooks(&self) -> Option<&dyn RunHooks> {
+        Some(self)
+    }
+}
+
+impl RunHooks for HttpOptions {
+    fn recovery_tracker(&self) -> Option<RecoveryTracker> {
+        Some(RecoveryTracker::new(self))
     }
 }
 

@@ -18,7 +18,6 @@ pub(super) const STREAK: u32 = 10;
 const FAILURES_MIN: u32 = 3;
 
 /// The state of an application's recovery. Times are nanoseconds since the run began.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct RecoveryTracker {
     keyspace: String,

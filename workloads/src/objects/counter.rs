@@ -9,7 +9,10 @@ use rand::RngExt;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::reply_parts::SplitReply;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Variation, Workload, WorkloadInfo,
+    WorkloadOptions,
+};
 
 key_options! {
     #[non_exhaustive]
@@ -36,20 +39,9 @@ impl CounterOptions {
 }
 
 impl Workload for CounterOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Counter
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Add, Function::Read]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Add, Function::Read];
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Counter, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -57,18 +49,24 @@ impl Workload for CounterOptions {
         Box::new(CounterGenerator { rng, keys, options: self.clone() })
     }
 
-    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
-        super::for_each_key(history, &self.keyspace, &Function::Read, &Value::Nil)
-    }
-
-    fn split_replies(&self, history: &History) -> SplitReply {
-        super::counter_sums::split(history)
-    }
-
     fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let terms =
             Terms { model: Some(ModelName::Counter), budget: budget.clone(), ..Terms::default() };
         super::checkers(&self.keyspace, self.properties(), &terms)
+    }
+
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for CounterOptions {
+    fn transactions(&self, history: &History) -> Vec<Invocation> {
+        super::for_each_key(history, &self.keyspace, &Function::Read, &Value::Nil)
+    }
+
+    fn split_replies(&self, history: &History) -> Option<SplitReply> {
+        Some(super::counter_sums::split(history))
     }
 }
 

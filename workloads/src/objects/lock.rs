@@ -10,7 +10,9 @@ use rand::RngExt;
 
 use super::fields;
 use crate::key_options::key_options;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadInfo, WorkloadOptions,
+};
 
 key_options! {
     #[non_exhaustive]
@@ -33,21 +35,10 @@ impl LockOptions {
 }
 
 impl Workload for LockOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Lock
-    }
-
-    fn operations(&self) -> Vec<Function> {
+    fn describe(&self) -> WorkloadInfo<'_> {
         let renew = (self.max_renewals > 0).then(|| Function::named("renew"));
-        [Function::Acquire, Function::Release].into_iter().chain(renew).collect()
+        let operations = [Function::Acquire, Function::Release].into_iter().chain(renew);
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Lock, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {

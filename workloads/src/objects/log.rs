@@ -10,7 +10,10 @@ use rand::RngExt;
 
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Variation, Workload, WorkloadInfo,
+    WorkloadOptions,
+};
 
 /// The share of polls that start before the tail.
 const REREAD_RATIO: f64 = 0.25;
@@ -35,20 +38,9 @@ impl LogOptions {
 }
 
 impl Workload for LogOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Log
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        ["send", "poll"].map(Function::named).into()
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = ["send", "poll"].map(Function::named);
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Log, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -56,6 +48,16 @@ impl Workload for LogOptions {
         Box::new(LogGenerator { rng, keys, read_ratio: self.read_ratio, tails: BTreeMap::new() })
     }
 
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+    }
+
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for LogOptions {
     fn start_drain(&self, history: &History) -> Vec<Invocation> {
         super::for_each_key(history, &self.keyspace, &Function::named("poll"), &Value::Int(0))
     }
@@ -63,10 +65,6 @@ impl Workload for LogOptions {
     fn continue_drain(&self, last: &Invocation, result: &Value) -> Option<Invocation> {
         let next = next_offset(result).filter(|it| Some(*it) > last.value.number())?;
         Some(Invocation { value: Value::Int(next), ..last.clone() })
-    }
-
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
     }
 }
 

@@ -10,7 +10,10 @@ use rand::RngExt;
 
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Variation, Workload, WorkloadInfo,
+    WorkloadOptions,
+};
 
 /// A queue stays in use until it has this many acknowledged values, and two for each indeterminate
 /// dequeue. Otherwise an outage would leave many short queues whose verdict is unknown.
@@ -35,20 +38,9 @@ impl QueueOptions {
 }
 
 impl Workload for QueueOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Queue
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Enqueue, Function::Dequeue]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Enqueue, Function::Dequeue];
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Queue, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -56,12 +48,8 @@ impl Workload for QueueOptions {
         Box::new(QueueGenerator { rng, keys, options: self.clone(), counts: BTreeMap::new() })
     }
 
-    fn start_drain(&self, history: &History) -> Vec<Invocation> {
-        super::for_each_key(history, &self.keyspace, &Function::Dequeue, &Value::Nil)
-    }
-
-    fn continue_drain(&self, last: &Invocation, result: &Value) -> Option<Invocation> {
-        (!result.is_nil()).then(|| last.clone())
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        super::checkers(&self.keyspace, self.properties(), &Terms::default())
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
@@ -78,8 +66,18 @@ impl Workload for QueueOptions {
         }
     }
 
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for QueueOptions {
+    fn start_drain(&self, history: &History) -> Vec<Invocation> {
+        super::for_each_key(history, &self.keyspace, &Function::Dequeue, &Value::Nil)
+    }
+
+    fn continue_drain(&self, last: &Invocation, result: &Value) -> Option<Invocation> {
+        (!result.is_nil()).then(|| last.clone())
     }
 }
 

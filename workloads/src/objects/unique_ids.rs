@@ -6,7 +6,9 @@ use checker::{Budget, Checker, Function, Terms, Value};
 
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadInfo, WorkloadOptions,
+};
 
 key_options! {
     #[non_exhaustive]
@@ -23,20 +25,8 @@ impl UniqueIdsOptions {
 }
 
 impl Workload for UniqueIdsOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::UniqueIds
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Generate]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::UniqueIds, [Function::Generate])
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {

@@ -9,7 +9,10 @@ use rand::RngExt;
 use super::fields;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::{ChaCha8Rng, Datatype, Generator, Invocation, Variation, Workload, WorkloadOptions};
+use crate::{
+    ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Variation, Workload, WorkloadInfo,
+    WorkloadOptions,
+};
 
 /// How many revisions before the latest one an operation may ask for.
 const PAST_REVISIONS: i64 = 20;
@@ -53,25 +56,11 @@ impl WatchOptions {
 }
 
 impl Workload for WatchOptions {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Watch
-    }
-
-    fn operations(&self) -> Vec<Function> {
+    fn describe(&self) -> WorkloadInfo<'_> {
         let compact = (self.compact_ratio > 0.0).then_some("compact");
-        ["write", "delete", "watch", "read-at"]
-            .into_iter()
-            .chain(compact)
-            .map(Function::named)
-            .collect()
+        let operations =
+            ["write", "delete", "watch", "read-at"].into_iter().chain(compact).map(Function::named);
+        WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Watch, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -86,7 +75,24 @@ impl Workload for WatchOptions {
         })
     }
 
-    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+    }
+
+    fn gaps(&self, _: &History) -> Vec<Gap> {
+        vec![Gap::scope(format!(
+            "{}: watches that fall silent, or wrongly report a compaction",
+            self.keyspace
+        ))]
+    }
+
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for WatchOptions {
+    fn transactions(&self, history: &History) -> Vec<Invocation> {
         let prefix = format!("{}:", self.keyspace);
         let updates = history.operations().iter().filter(|it| {
             it.is_overwrite() && it.key.as_ref().is_some_and(|key| key.starts_with(&prefix))
@@ -98,17 +104,6 @@ impl Workload for WatchOptions {
             &Function::named("read-at"),
             &Value::Int(latest),
         )
-    }
-
-    fn gaps(&self, _: &History) -> Vec<Gap> {
-        vec![Gap::scope(format!(
-            "{}: watches that fall silent, or wrongly report a compaction",
-            self.keyspace
-        ))]
-    }
-
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
     }
 }
 

@@ -4,7 +4,8 @@
 //! ```
 //! use std::sync::Arc;
 //! use checker::{Budget, Checker, Function, Linearizability, Value};
-//! use workloads::{ChaCha8Rng, Generator, Invocation, Workload, WorkloadOptions, registry};
+//! use workloads::{ChaCha8Rng, Datatype, Generator, Invocation, registry};
+//! use workloads::{Workload, WorkloadInfo, WorkloadOptions};
 //!
 //! #[derive(Clone, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
 //! struct UniqueIds {}
@@ -16,8 +17,9 @@
 //! }
 //!
 //! impl Workload for UniqueIds {
-//!     fn name(&self) -> &'static str { Self::NAME }
-//!     fn operations(&self) -> Vec<Function> { vec![Function::Generate] }
+//!     fn describe(&self) -> WorkloadInfo<'_> {
+//!         WorkloadInfo::new(Self::NAME, "ids", Datatype::UniqueIds, [Function::Generate])
+//!     }
 //!     fn generator(&self, _: ChaCha8Rng) -> Box<dyn Generator> { Box::new(self.clone()) }
 //!     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
 //!         vec![Box::new(Linearizability::guessed("ids"))]

@@ -43,7 +43,8 @@ impl<T: WorkloadOptions> ErasedOptions for T {
 
 impl Registered {
     fn new<T: WorkloadOptions>(options: T) -> serde_json::Result<Registered> {
-        let (json, keyspace) = (serde_json::to_value(&options)?, options.build().keyspace().into());
+        let (json, keyspace) =
+            (serde_json::to_value(&options)?, options.build().describe().keyspace.into());
         Ok(Registered { name: T::NAME, keyspace, json, options: Arc::new(options) })
     }
 
@@ -55,7 +56,7 @@ impl Registered {
         options::keyspace(&self.keyspace)?;
         self.options.check()?;
         let workload = self.build();
-        let is_checked = workload.checker_command().is_some()
+        let is_checked = workload.describe().checker_command.is_some()
             || !workload.checkers(1, &checker::Budget::default()).is_empty();
         options::refuse_unless(
             is_checked,

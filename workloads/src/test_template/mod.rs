@@ -48,7 +48,7 @@ use crate::options::OptionsError;
 use crate::promise::Datatype;
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
-use crate::workload::Workload;
+use crate::{OwnOperations, RunHooks, Workload, WorkloadInfo};
 
 /// The keyspace of the operations, of which each is the run of a program.
 pub(crate) const KEYSPACE: &str = "commands";
@@ -177,12 +177,8 @@ fn run_of(name: &str) -> Invocation {
 }
 
 impl Workload for TestTemplate {
-    fn name(&self) -> &'static str {
-        TestTemplateOptions::NAME
-    }
-
-    fn keyspace(&self) -> &str {
-        KEYSPACE
+    fn describe(&self) -> WorkloadInfo<'_> {
+        WorkloadInfo::new(TestTemplateOptions::NAME, KEYSPACE, Datatype::Register, [])
     }
 
     fn generator(&self, mut rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -200,43 +196,8 @@ impl Workload for TestTemplate {
         Box::new(TemplateGenerator { rng, singleton, all })
     }
 
-    fn datatype(&self) -> Datatype {
-        Datatype::Register
-    }
-
-    fn classify(&self, _: &Function, key: &str, _: &Value) -> Option<OperationKind> {
-        let (_, name) = key.split_once(':').filter(|(_, name)| !name.starts_with(FIRST))?;
-        Some(if name.starts_with(PARALLEL) || name.starts_with(SERIAL) {
-            OperationKind::Driver
-        } else if name.starts_with(ANYTIME) {
-            OperationKind::Monitor
-        } else {
-            OperationKind::SingleCommand
-        })
-    }
-
-    fn quiet_requests(&self) -> Option<&QuietRequests> {
-        Some(&self.0.quiet)
-    }
-
-    fn own_connector(&self, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        Some(Arc::new(Runners::new(&self.0, nodes)))
-    }
-
-    fn first(&self) -> Vec<Invocation> {
-        self.with_prefix(FIRST)
-    }
-
-    fn choose_first(&self, mut rng: ChaCha8Rng) -> Vec<Invocation> {
-        pick(&self.first(), &mut rng).into_iter().collect()
-    }
-
-    fn keep_output_in(&self, directory: &std::path::Path) {
-        self.0.outputs.get_or_init(|| directory.to_owned());
-    }
-
-    fn assertions(&self) -> Assertions {
-        self.0.assertions()
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(Commands)]
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
@@ -268,7 +229,38 @@ impl Workload for TestTemplate {
         lists.chain(lacks_check.then(|| recovery.to_owned())).map(Gap::Scope).collect()
     }
 
-    fn last(&self) -> Vec<Invocation> {
+    fn own_operations(&self) -> Option<&dyn OwnOperations> {
+        Some(self)
+    }
+}
+
+impl OwnOperations for TestTemplate {
+    fn classify(&self, _: &Function, key: &str, _: &Value) -> Option<OperationKind> {
+        let (_, name) = key.split_once(':').filter(|(_, name)| !name.starts_with(FIRST))?;
+        Some(if name.starts_with(PARALLEL) || name.starts_with(SERIAL) {
+            OperationKind::Driver
+        } else if name.starts_with(ANYTIME) {
+            OperationKind::Monitor
+        } else {
+            OperationKind::SingleCommand
+        })
+    }
+
+    fn connector(&self, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
+        Some(Arc::new(Runners::new(&self.0, nodes)))
+    }
+
+    fn hooks(&self) -> Option<&dyn RunHooks> {
+        Some(self)
+    }
+}
+
+impl RunHooks for TestTemplate {
+    fn setup(&self, mut rng: ChaCha8Rng) -> Vec<Invocation> {
+        pick(&self.with_prefix(FIRST), &mut rng).into_iter().collect()
+    }
+
+    fn final_checks(&self) -> Vec<Invocation> {
         // Chance must not skip a command: one that was never drawn, or always lost its container, runs now.
         let has_singleton = self.0.has_singleton();
         let is_repeated = |name: &str| {
@@ -284,8 +276,16 @@ impl Workload for TestTemplate {
             .collect()
     }
 
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(Commands)]
+    fn quiet_requests(&self) -> Option<&QuietRequests> {
+        Some(&self.0.quiet)
+    }
+
+    fn keep_output_in(&self, directory: &std::path::Path) {
+        self.0.outputs.get_or_init(|| directory.to_owned());
+    }
+
+    fn assertions(&self) -> Assertions {
+        self.0.assertions()
     }
 }
 
@@ -345,7 +345,7 @@ mod tests {
             seen[singletons] = true;
         }
         assert_eq!(seen, [true; 2], "each kind of run must come");
-        assert_eq!(template.first().len(), 1);
+        assert_eq!(template.with_prefix(FIRST).len(), 1);
     }
 
     #[test]

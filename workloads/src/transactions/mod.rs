@@ -39,8 +39,8 @@ pub use self::promise::TransactionProperty;
 use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::promise::Datatype;
-use crate::reply_parts::{SplitReply, opaque};
-use crate::workload::Workload;
+use crate::reply_parts::SplitReply;
+use crate::{FinalReads, Workload, WorkloadInfo};
 
 /// The number of keys that one final transaction reads. More would make witnesses hard to read.
 const FINAL_READ_KEYS: usize = 8;
@@ -113,12 +113,29 @@ impl TransactionWorkload {
 }
 
 impl Workload for TransactionWorkload {
-    fn name(&self) -> &'static str {
-        self.name
-    }
-
-    fn keyspace(&self) -> &str {
-        &self.keyspace
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = match self.pattern {
+            Pattern::Bank { .. } => vec![Function::Read, Function::Transfer],
+            // `select` is only a step, but drivers must declare that they support it.
+            _ if self.pattern.has_predicates() => {
+                vec![Function::Txn, Function::Other("select".into())]
+            }
+            _ => vec![Function::Txn],
+        };
+        let (has_lists, accounts) = (self.pattern.has_lists(), self.pattern.accounts());
+        let batches_reads = matches!(self.pattern, Pattern::LongFork { .. });
+        WorkloadInfo {
+            client_options: ClientOptions {
+                batches_reads,
+                isolation: self.isolation,
+                has_lists,
+                has_predicates: self.pattern.has_predicates(),
+                accounts,
+                ..ClientOptions::default()
+            },
+            reads_from_replicas: self.replica_reads,
+            ..WorkloadInfo::new(self.name, &self.keyspace, Datatype::Transactional, operations)
+        }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -135,63 +152,12 @@ impl Workload for TransactionWorkload {
         }
     }
 
-    fn datatype(&self) -> Datatype {
-        Datatype::Transactional
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        match self.pattern {
-            Pattern::Bank { .. } => vec![Function::Read, Function::Transfer],
-            // `select` is only a step, but drivers must declare that they support it.
-            _ if self.pattern.has_predicates() => {
-                vec![Function::Txn, Function::Other("select".into())]
-            }
-            _ => vec![Function::Txn],
-        }
-    }
-
-    fn client_options(&self) -> ClientOptions {
-        let (has_lists, accounts) = (self.pattern.has_lists(), self.pattern.accounts());
-        let batches_reads = matches!(self.pattern, Pattern::LongFork { .. });
-        ClientOptions {
-            batches_reads,
-            isolation: self.isolation,
-            has_lists,
-            has_predicates: self.pattern.has_predicates(),
-            accounts,
-            ..ClientOptions::default()
-        }
-    }
-
-    fn reads_from_replicas(&self) -> bool {
-        self.replica_reads
-    }
-
-    fn final_transactions(&self, history: &History) -> Vec<Invocation> {
-        let reads_of = |(database, keys): (&str, BTreeSet<i64>)| match self.pattern {
-            // Their anomalies are among concurrent transactions, and they write very many keys.
-            Pattern::LongFork { .. } | Pattern::WriteSkew
-                if !self.promises().contains(&TransactionProperty::LostWrites) =>
-            {
-                Vec::new()
-            }
-            Pattern::Bank { .. } => vec![bank::read(database)],
-            _ => Vec::from_iter(keys)
-                .chunks(FINAL_READ_KEYS)
-                .map(|keys| {
-                    micro_op::transaction(database, keys.iter().copied().map(MicroOp::read))
-                })
-                .collect(),
-        };
-        self.written_keys(history).into_iter().flat_map(reads_of).collect()
-    }
-
-    fn split_replies(&self, history: &History) -> SplitReply {
-        match self.pattern {
-            // A balance does not tell which transfers have led to it.
-            Pattern::Bank { .. } => opaque(),
-            pattern => reply_parts::split(history, pattern.has_lists()),
-        }
+    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
+        let total = self.pattern.accounts().map_or(0, Accounts::total);
+        let judges = self.promises().into_iter().map(|it| it.judge(&self.keyspace, total, budget));
+        let activity: Box<dyn Checker> =
+            Box::new(Activity::new(self.keyspace.as_str()).needing_updates());
+        std::iter::once(activity).chain(judges).collect()
     }
 
     fn gaps(&self, _: &History) -> Vec<Gap> {
@@ -211,11 +177,37 @@ impl Workload for TransactionWorkload {
         vec![Gap::scope(format!("{}: {gap}", self.keyspace))]
     }
 
-    fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        let total = self.pattern.accounts().map_or(0, Accounts::total);
-        let judges = self.promises().into_iter().map(|it| it.judge(&self.keyspace, total, budget));
-        let activity: Box<dyn Checker> = Box::new(Activity::new(self.keyspace()).needing_updates());
-        std::iter::once(activity).chain(judges).collect()
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for TransactionWorkload {
+    fn transactions(&self, history: &History) -> Vec<Invocation> {
+        let reads_of = |(database, keys): (&str, BTreeSet<i64>)| match self.pattern {
+            // Their anomalies are among concurrent transactions, and they write very many keys.
+            Pattern::LongFork { .. } | Pattern::WriteSkew
+                if !self.promises().contains(&TransactionProperty::LostWrites) =>
+            {
+                Vec::new()
+            }
+            Pattern::Bank { .. } => vec![bank::read(database)],
+            _ => Vec::from_iter(keys)
+                .chunks(FINAL_READ_KEYS)
+                .map(|keys| {
+                    micro_op::transaction(database, keys.iter().copied().map(MicroOp::read))
+                })
+                .collect(),
+        };
+        self.written_keys(history).into_iter().flat_map(reads_of).collect()
+    }
+
+    fn split_replies(&self, history: &History) -> Option<SplitReply> {
+        match self.pattern {
+            // A balance does not tell which transfers have led to it.
+            Pattern::Bank { .. } => None,
+            pattern => Some(reply_parts::split(history, pattern.has_lists())),
+        }
     }
 }
 

@@ -116,7 +116,8 @@ fn only_a_clean_report_of_a_command_is_valid() {
         parse(&spec.to_string())
             .unwrap()
             .build()
-            .checker_command()
+            .describe()
+            .checker_command
             .unwrap()
             .run(&history, file.path())
     };

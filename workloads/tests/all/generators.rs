@@ -201,7 +201,7 @@ fn completions_that_are_certain_retire_nothing() {
 fn final_reads_ask_each_own_key_once() {
     let workload = WorkloadSpec::Register(RegisterOptions::default()).build();
     let keys = ["register:1", "set:0", "register:0", "register:1", "registers:0", "register"];
-    let reads = workload.final_reads(&keys.map(String::from));
+    let reads = workload.describe().replica_reads(&keys);
     let asked: Vec<_> = reads.iter().map(|read| (read.f.clone(), read.key.as_str())).collect();
     let replica = Function::ReadReplica;
     assert_eq!(asked, [(replica.clone(), "register:1"), (replica, "register:0")]);

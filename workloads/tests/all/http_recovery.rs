@@ -103,7 +103,7 @@ async fn the_client_follows_redirects_only_within_the_application() {
     let address = listener.local_addr().unwrap();
     tokio::spawn(serve(listener));
     let options: HttpOptions = serde_json::from_value(json!({ "contains": "shop" })).unwrap();
-    let connector = options.own_connector(&[]).unwrap();
+    let connector = options.own_operations().unwrap().connector(&[]).unwrap();
     let mut client = connector.connect(address, Duration::from_mins(1)).await.unwrap();
     let ok = |statuses: &str| Completion::Ok(Value::Text(statuses.to_owned()), None);
     for (path, expected) in [
@@ -126,7 +126,7 @@ async fn a_redirect_is_resolved_as_rfc_3986_says() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let options: HttpOptions = serde_json::from_value(json!({})).unwrap();
-    let connector = options.own_connector(&[]).unwrap();
+    let connector = options.own_operations().unwrap().connector(&[]).unwrap();
     let mut client = connector.connect(address, Duration::from_mins(1)).await.unwrap();
     let answer = async |head: &str| {
         let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();

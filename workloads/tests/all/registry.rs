@@ -6,8 +6,8 @@ use checker::{Budget, Checker, Function, Property};
 use serde_json::json;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::{
-    ChaCha8Rng, Generator, Protocol, RegisterOptions, Variation, Workload, WorkloadOptions,
-    WorkloadSpec, registry,
+    ChaCha8Rng, Datatype, Generator, Protocol, RegisterOptions, Variation, Workload, WorkloadInfo,
+    WorkloadOptions, WorkloadSpec, registry,
 };
 
 pub(crate) fn parse(yaml: &str) -> Result<WorkloadSpec, String> {
@@ -37,12 +37,9 @@ impl WorkloadOptions for Locks {
 }
 
 impl Workload for Locks {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Acquire, Function::Release]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Acquire, Function::Release];
+        WorkloadInfo::new(Self::NAME, Self::NAME, Datatype::Custom, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -87,7 +84,10 @@ fn every_workload_has_a_default_that_some_client_runs() {
     for entry in registry::all() {
         let spec = entry.default_spec().unwrap();
         let workload = spec.build();
-        assert_eq!((workload.name(), workload.keyspace()), (entry.name(), spec.keyspace()));
+        assert_eq!(
+            (workload.describe().name, workload.describe().keyspace),
+            (entry.name(), spec.keyspace())
+        );
         let drivers = [Protocol::Schism, Protocol::Command(Vec::new())];
         assert!(drivers.iter().any(|it| workloads::connector(&*workload, it, &[]).is_ok()));
     }

@@ -161,8 +161,10 @@ fn final_transactions_read_every_key_that_was_written_in_the_keyspace() {
     };
     let lines = line(0, "append:all", r#"[["append",4,1],["r",9,null],["append",2,1]]"#)
         + &line(1, "other:all", r#"[["append",5,1]]"#);
-    let reads =
-        workload("append: {}").final_transactions(&History::parse(lines.as_bytes()).unwrap());
+    let reads = workload("append: {}")
+        .final_reads()
+        .unwrap()
+        .transactions(&History::parse(lines.as_bytes()).unwrap());
     let value = value(r#"[["r",2,null],["r",4,null]]"#);
     assert_eq!(reads, [Invocation { f: Function::Txn, key: "append:all".to_owned(), value }]);
 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use harness::api::{
-    Budget, ChaCha8Rng, Checker, Function, Generator, Invocation, ModelChecker, SequentialModel,
-    Value, Workload, WorkloadOptions,
+    Budget, ChaCha8Rng, Checker, Datatype, Function, Generator, Invocation, ModelChecker,
+    SequentialModel, Value, Workload, WorkloadInfo, WorkloadOptions,
 };
 use rand::RngExt;
 
@@ -43,12 +43,9 @@ impl WorkloadOptions for Increments {
 }
 
 impl Workload for Increments {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::named("increment"), Function::Read]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::named("increment"), Function::Read];
+        WorkloadInfo::new(Self::NAME, Self::NAME, Datatype::Custom, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -57,7 +54,7 @@ impl Workload for Increments {
 
     fn checkers(&self, _replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let checker = ModelChecker::new(
-            self.keyspace(),
+            Self::NAME,
             Counter(0),
             |_, argument| Some(argument.number().map_or(Op::Read, Op::Increment)),
             |_, result| result.number(),

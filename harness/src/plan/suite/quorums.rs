@@ -6,10 +6,10 @@ use super::{Suite, ValidationError, steps};
 pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     for (index, load) in suite.workloads.iter().enumerate() {
         let workload = load.workload.build();
-        let options = workload.client_options();
+        let options = workload.describe().client_options;
         for (key, level) in [("r", options.r), ("w", options.w)] {
             let Some(level) = level else { continue };
-            let at = steps!["workloads", index, "workload", workload.name(), key];
+            let at = steps!["workloads", index, "workload", workload.describe().name, key];
             let target = suite.cluster.database();
             let quorums = target.deployment().quorums;
             if !quorums.per_request {
@@ -17,7 +17,7 @@ pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
                 return Err(ValidationError::at(at, message)
                     .help("the bundled store has its quorums in `keyspaces`"));
             }
-            let replicas = target.replicas(suite, workload.keyspace());
+            let replicas = target.replicas(suite, workload.describe().keyspace);
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
             quorums
                 .refuse(level, replicas)

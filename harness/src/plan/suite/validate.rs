@@ -182,7 +182,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
     for (index, load) in suite.workloads.iter().enumerate() {
         let spec = &load.workload;
         let keyspace = spec.keyspace();
-        let name = spec.build().name();
+        let name = spec.build().describe().name;
         let at = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Keyspaces) {

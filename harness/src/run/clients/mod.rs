@@ -26,7 +26,6 @@ use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupport
 use crate::plan::Plan;
 use crate::run::GLANCE;
 use crate::run::clients::bounded_client::BoundedConnector;
-use crate::run::owned;
 
 /// The workloads of a run, and the nodes they use.
 pub(crate) struct Clients {
@@ -83,7 +82,7 @@ impl Clients {
     /// Keeps a multiplexing client's process running until the result is dropped. Clients of other
     /// datatypes are replaced at each step, because they may hold locks or messages.
     pub(crate) fn keep_process(&self) -> Option<Arc<dyn Connector>> {
-        let mut datatypes = self.workloads.iter().map(|it| it.datatype());
+        let mut datatypes = self.workloads.iter().map(|it| it.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
         self.workloads.first().filter(|_| is_stateless).map(|it| self.connector(&**it))
     }
@@ -118,7 +117,7 @@ impl Clients {
                     Instant::now() < deadline,
                     "no client of `{}` could connect to {node} at {address}: {error} (`timeouts.connect` \
                      limits each attempt, and `timeouts.startup` all of them)",
-                    workload.name()
+                    workload.describe().name
                 );
                 sleep(GLANCE).await;
             }
@@ -136,13 +135,24 @@ impl Clients {
 /// Whether the verdict on `workload` is unknown unless every replica answers its final reads.
 pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
     let checkers = workload.checkers(1, &Budget::default());
-    workload.operations().contains(&Function::ReadReplica)
+    workload.describe().operations.contains(&Function::ReadReplica)
         && checkers.iter().any(|it| it.needs().replicas != ReplicaReads::Optional)
 }
 
 /// Returns the reads and transactions that show all data of `workload`, except what needs a drain.
 pub(crate) fn reads_of(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
-    let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
-    reads.extend(workload.final_transactions(history));
+    let info = workload.describe();
+    let mut reads = info.replica_reads(&history.keys(info.keyspace));
+    reads.extend(final_transactions(workload, history));
     reads
+}
+
+/// Returns the reads and transactions of `workload` that end a run, besides its replica reads.
+pub(crate) fn final_transactions(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+    workload.final_reads().map_or_default(|it| it.transactions(history))
+}
+
+/// Returns the operations that start the final drain of `workload`.
+pub(crate) fn start_drain(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+    workload.final_reads().map_or_default(|it| it.start_drain(history))
 }

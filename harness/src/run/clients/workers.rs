@@ -170,10 +170,12 @@ pub(crate) fn new_generator(
     index: usize,
     workload: &dyn Workload,
 ) -> Box<dyn Generator> {
-    workload.generator(Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.name())))
+    workload.generator(
+        Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.describe().name)),
+    )
 }
 
 /// Returns the operations that prepare `workload`, before any worker starts.
 pub(crate) fn setup_operations(plan: &Plan, workload: &dyn Workload) -> Vec<Invocation> {
-    workload.choose_first(Seed(plan.seed).stream("first"))
+    workload.hooks().map_or_default(|it| it.setup(Seed(plan.seed).stream("first")))
 }

@@ -30,7 +30,7 @@ pub(crate) fn first_acknowledgement(
 
 /// Whether the checkers of `workload` notice lost updates. An empty bank is as consistent as a used one.
 pub(crate) fn checks_durability(workload: &dyn Workload) -> bool {
-    workload.datatype() != Datatype::Transactional
+    workload.describe().datatype != Datatype::Transactional
         || workload
             .checkers(1, &Budget::default())
             .iter()

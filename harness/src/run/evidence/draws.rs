@@ -47,7 +47,7 @@ impl Draws {
     pub(crate) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.
-        let prefers_new_key = self.workload.datatype() == Datatype::Custom;
+        let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
         let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
             kind.is_some_and(|kind| stands_for(kind, wanted)) || is_call_of(next, wanted)
         };

@@ -22,7 +22,7 @@ use checker::notes::{CommandExit, CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
 use sandbox::network::fabric::CLIENTS;
-use workloads::{OperationKind, Protocol, WorkloadSpec};
+use workloads::{OperationKind, Protocol, RunHooks, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
 use crate::plan::Plan;
@@ -73,7 +73,12 @@ pub(crate) fn fault_checker(plan: &Plan) -> checker::Faults {
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
     // Such workloads report the faults that affected no request, and are unknown if none did.
-    if plan.suite.workloads.iter().all(|it| it.workload.build().recovery_tracker().is_some()) {
+    if plan
+        .suite
+        .workloads
+        .iter()
+        .all(|it| it.workload.build().hooks().and_then(RunHooks::recovery_tracker).is_some())
+    {
         faults = faults.allowing_idle_partitions();
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(faults)];

@@ -27,6 +27,7 @@ pub(crate) struct ServiceLog(Arc<Mutex<Vec<Service>>>);
 #[derive(Clone)]
 pub(crate) struct Service {
     workload: Arc<dyn Workload>,
+    keyspace: String,
     has_faults: bool,
     /// When the last fault ended.
     pub(crate) healed: u64,
@@ -86,7 +87,7 @@ impl ServiceLog {
     /// Returns a snapshot. *Panics* if `workload` is not one of the run.
     pub(crate) fn of(&self, workload: &dyn Workload) -> Service {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let service = all.iter().find(|it| it.workload.keyspace() == workload.keyspace());
+        let service = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
         service.expect("every workload is observed").clone()
     }
 }
@@ -102,6 +103,7 @@ impl Observer for Vec<Service> {
 impl Service {
     pub(crate) fn new(workload: Arc<dyn Workload>) -> Service {
         Service {
+            keyspace: workload.describe().keyspace.to_owned(),
             workload,
             has_faults: false,
             healed: 0,
@@ -116,9 +118,7 @@ impl Service {
         match (event.process, event.f.name(), &event.key) {
             (Process::Nemesis, FaultBegin::NAME, _) => self.has_faults = true,
             (Process::Nemesis, FaultEnd::NAME, _) => self.restart_at(event.time),
-            (_, _, Some(key))
-                if is_in(self.workload.keyspace(), key) && event.f != Function::ReadReplica =>
-            {
+            (_, _, Some(key)) if is_in(&self.keyspace, key) && event.f != Function::ReadReplica => {
                 self.observe_operation(key, event);
             }
             _ => {}
@@ -169,7 +169,7 @@ impl Service {
 
     /// Whether `kind` is a custom operation that the healthy server both served and refused.
     pub(crate) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
-        self.workload.datatype() == Datatype::Custom
+        self.workload.describe().datatype == Datatype::Custom
             && self.by_kind.get(kind).is_some_and(Series::has_refusals)
     }
 
@@ -263,5 +263,7 @@ impl Resumption {
 /// Whether `reply` shows that the function `f` works. A mismatch does not show that a compare-and-set
 /// can write, but a custom workload may have no way to produce a match.
 pub(crate) fn shows_function(workload: &dyn Workload, f: &Function, reply: &Value) -> bool {
-    *f != Function::Cas || *reply != Value::Bool(false) || workload.datatype() == Datatype::Custom
+    *f != Function::Cas
+        || *reply != Value::Bool(false)
+        || workload.describe().datatype == Datatype::Custom
 }

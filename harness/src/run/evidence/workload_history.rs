@@ -44,7 +44,7 @@ impl Attempt<'_> {
 
 impl<'h> WorkloadHistory<'h> {
     pub(crate) fn new(workload: &dyn Workload, history: &'h History) -> Self {
-        let keyspace = workload.keyspace().to_owned();
+        let keyspace = workload.describe().keyspace.to_owned();
         let attempt = |operation: &'h Operation| {
             let key = operation.key.as_deref().filter(|key| is_in(&keyspace, key))?;
             Some(Attempt {

@@ -16,7 +16,7 @@ pub(crate) fn begin_pass(
     let steps_max = 2 * operations * nodes;
     let steps = AtomicUsize::new(0);
     move |last, result| {
-        let next = workload.continue_drain(last, result)?;
+        let next = workload.final_reads()?.continue_drain(last, result)?;
         (steps.fetch_add(1, Ordering::Relaxed) < steps_max).then_some(next)
     }
 }

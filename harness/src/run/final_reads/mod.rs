@@ -88,7 +88,7 @@ fn gather_facts(
         let service = run.service.of(&**workload);
         let peers = service.peers(&OperationKind::Read);
         let peers = facts.members.iter().filter(|it| peers.contains(it.as_str())).cloned();
-        facts.peers.insert(workload.keyspace().to_owned(), peers.collect());
+        facts.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
     }
     facts
 }

@@ -22,8 +22,10 @@ impl Probes<'_, '_> {
     /// answers for a recovery, so those must be checked.
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let load =
-            suite.workloads.iter().find(|it| it.workload.keyspace() == self.workload.keyspace());
+        let load = suite
+            .workloads
+            .iter()
+            .find(|it| it.workload.keyspace() == self.workload.describe().keyspace);
         let Some(load) = load.filter(|_| suite.must_recover) else { return Ok(()) };
         let (mut unused, _) = self.supervisor.members_by_placement(load);
         unused.retain(|(name, _)| !self.service.all.has_reached(name));
@@ -202,7 +204,7 @@ impl Probes<'_, '_> {
     ) -> Result<Option<Invocation>> {
         // A custom operation may instead need an untouched key, so attempts alternate on each node.
         let needs_new_key =
-            self.workload.datatype() == Datatype::Custom && self.prepared.remove(&node.0);
+            self.workload.describe().datatype == Datatype::Custom && self.prepared.remove(&node.0);
         for _ in (0..PREPARATIONS_MAX).filter(|_| !needs_new_key) {
             self.prepared.insert(node.0.clone());
             let Some(next) = self.draws.next_of_or_update(function) else { break };

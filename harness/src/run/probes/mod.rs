@@ -19,9 +19,9 @@ use itertools::Itertools as _;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::plan::targets::Capability;
-use crate::run::clients::reads_of;
 use crate::run::clients::slot::Node;
 use crate::run::clients::worker::SharedGenerator;
+use crate::run::clients::{final_transactions, reads_of, start_drain};
 use crate::run::evidence::draws::Draws;
 use crate::run::evidence::service_log::{Service, shows_function};
 use crate::run::evidence::workload_history::{
@@ -195,8 +195,11 @@ impl Probes<'_, '_> {
         self.read_through_unused_nodes(reads).await?;
         // A test command checks for itself, and may not follow a destructive `finally_`.
         let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
-        let may_run =
-            |kind| !is_test_command(kind) || !was_served(kind) && self.workload.last().is_empty();
+        let may_run = |kind| {
+            !is_test_command(kind)
+                || !was_served(kind)
+                    && self.workload.hooks().is_none_or(|it| it.final_checks().is_empty())
+        };
         let updates =
             kinds.iter().filter(|it| **it != OperationKind::Read && may_run(it)).collect_vec();
         self.set_recording(!updates.iter().all(|it| was_served(it)) && !self.has_final_reads());
@@ -215,7 +218,7 @@ impl Probes<'_, '_> {
 
     fn has_final_reads(&self) -> bool {
         !reads_of(&*self.workload, self.history).is_empty()
-            || !self.workload.start_drain(self.history).is_empty()
+            || !start_drain(&*self.workload, self.history).is_empty()
     }
 
     /// Returns reads of data that should be there: first those that no node answered in the final
@@ -223,7 +226,7 @@ impl Probes<'_, '_> {
     fn earlier_reads(&self) -> Vec<Invocation> {
         let reads = || self.past.successes().filter(|it| it.kind == OperationKind::Read);
         let plain_read = reads().find(|it| it.operation.f == Function::Read);
-        let transactions = self.workload.final_transactions(self.history);
+        let transactions = final_transactions(&*self.workload, self.history);
         let unanswered = unanswered_reads(self.history).into_iter().filter_map(|read| {
             let key = read.key.clone().filter(|key| is_in(&self.past.keyspace, key))?;
             // A client need not support replica reads, so an ordinary read takes their place.

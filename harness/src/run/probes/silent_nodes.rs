@@ -27,7 +27,8 @@ impl Probes<'_, '_> {
         }
         self.set_recording(false);
         let responses =
-            Responses::of(self.history, self.workload.keyspace(), self.timeout).among(&self.placed);
+            Responses::of(self.history, self.workload.describe().keyspace, self.timeout)
+                .among(&self.placed);
         let requests = requests.iter().filter(|it| !matches!(it, Request::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {

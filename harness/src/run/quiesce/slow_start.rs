@@ -11,13 +11,12 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::plan::targets::Capability;
 use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
-use crate::run::clients::needs_all_replicas;
 use crate::run::clients::slot::Node;
 use crate::run::clients::worker::SharedGenerator;
+use crate::run::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::run::evidence::draws::Draws;
 use crate::run::evidence::workload_history::WorkloadHistory;
 use crate::run::evidence::workload_history::repeatable;
-use crate::run::owned;
 use crate::run::supervisor::Supervisor;
 use crate::run::supervisor::context::RunContext;
 use crate::run::supervisor::probe_client::ProbeClient;
@@ -50,7 +49,7 @@ impl SlowStart<'_, '_> {
         for (index, workload) in self.run.clients.workloads.clone().into_iter().enumerate() {
             let past = WorkloadHistory::new(&*workload, &history);
             let (driver, is_script) = (OperationKind::Driver, !self.run.plan.script.is_empty());
-            let is_drained = !workload.start_drain(&history).is_empty();
+            let is_drained = !start_drain(&*workload, &history).is_empty();
             if !is_script
                 && past.kinds().contains(&driver)
                 && !past.was_served_after_faults(&driver)
@@ -112,9 +111,10 @@ impl SlowStart<'_, '_> {
         if silent.is_empty() || !needs_all && !answering.is_empty() {
             return Ok(());
         }
-        let mut reads = workload.final_reads(&owned(&history.keys(workload.keyspace())));
+        let info = workload.describe();
+        let mut reads = info.replica_reads(&history.keys(info.keyspace));
         reads.truncate(1);
-        if let Some(read) = reads.first_mut().filter(|it| it.f == Function::ReadReplica) {
+        if let Some(read) = reads.first_mut() {
             let local = [read.clone()];
             let nodes = [answering, silent.clone()].concat();
             if self.await_any_answer(workload, &nodes, &local).await? {
@@ -126,7 +126,7 @@ impl SlowStart<'_, '_> {
             read.f = Function::Read;
         }
         if serving.is_empty() {
-            reads.extend(workload.final_transactions(history).into_iter().take(1));
+            reads.extend(final_transactions(workload, history).into_iter().take(1));
             reads.extend(past.successes().find_map(|it| repeatable(workload, it.operation)));
             self.await_any_answer(workload, &members, &reads).await?;
         }

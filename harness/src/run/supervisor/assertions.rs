@@ -17,7 +17,7 @@ pub(crate) fn record(
     nodes: &BTreeMap<String, Assertions>,
     clients: &Clients,
 ) -> Result<Marks> {
-    let of_clients = clients.workloads.iter().map(|it| it.assertions());
+    let of_clients = clients.workloads.iter().filter_map(|it| Some(it.hooks()?.assertions()));
     let of_clients: Vec<_> = of_clients.filter(|it| !it.is_empty()).collect();
     let mut all = Assertions::default();
     let sources = nodes.iter().map(|(node, it)| (&**node, it));

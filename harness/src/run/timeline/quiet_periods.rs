@@ -41,7 +41,7 @@ impl QuietPeriods {
     }
 
     fn channels(&self) -> impl Iterator<Item = &QuietRequests> {
-        self.workloads.iter().filter_map(|it| it.quiet_requests())
+        self.workloads.iter().filter_map(|it| it.hooks()?.quiet_requests())
     }
 
     fn pending(&self) -> Result<Vec<QuietRequest>> {

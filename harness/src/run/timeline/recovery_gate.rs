@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use checker::Event;
-use workloads::RecoveryTracker;
+use workloads::{RecoveryTracker, RunHooks};
 
 use crate::plan::Plan;
 use crate::run::history::recorder::{Observer, Recorder};
@@ -19,7 +19,10 @@ impl RecoveryGate {
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> RecoveryGate {
         let mut gate = RecoveryGate { trackers: Vec::new(), request_timeout: Duration::ZERO };
         for load in &plan.suite.workloads {
-            let Some(tracker) = load.workload.build().recovery_tracker() else { continue };
+            let Some(tracker) = load.workload.build().hooks().and_then(RunHooks::recovery_tracker)
+            else {
+                continue;
+            };
             let tracker = Arc::new(Mutex::new(tracker));
             recorder.observe(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
             gate.trackers.push(tracker);

@@ -139,8 +139,8 @@ impl Recovery {
             let gap = run.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
             let recently = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
             let traffic = Traffic { nodes: &nodes, pinned, recently };
-            latest =
-                latest.max(traffic.recovery(workload.keyspace(), &run.service.of(&**workload)));
+            latest = latest
+                .max(traffic.recovery(workload.describe().keyspace, &run.service.of(&**workload)));
         }
         latest
     }

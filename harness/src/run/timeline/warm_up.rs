@@ -25,6 +25,7 @@ pub(crate) struct WarmUp {
 /// A workload that has nothing to lose yet.
 struct Pending {
     workload: Arc<dyn Workload>,
+    keyspace: String,
     missing: Vec<OperationKind>,
     in_flight: BTreeMap<Process, OperationKind>,
     has_completions: bool,
@@ -37,7 +38,14 @@ impl WarmUp {
         let pending = loads.map(|(index, load)| {
             let kinds = Draws::new(plan, index, None).kinds_until(&OperationKind::Update);
             let (workload, missing) = (load.workload.build(), required_before_faults(&kinds));
-            Pending { workload, missing, in_flight: BTreeMap::new(), has_completions: false }
+            let keyspace = load.workload.keyspace().to_owned();
+            Pending {
+                workload,
+                keyspace,
+                missing,
+                in_flight: BTreeMap::new(),
+                has_completions: false,
+            }
         });
         let pending: Vec<_> = pending.filter(|it| !it.missing.is_empty()).collect();
         let pending = Arc::new(Mutex::new(pending));
@@ -51,14 +59,14 @@ impl WarmUp {
         // A first operation always gets its own timeout, which is long for a test command.
         let is_at_first = |it: &Pending| !it.has_completions && !it.in_flight.is_empty();
         let first = pending.iter().find(|it| extension < self.timeout || is_at_first(it))?;
-        Some(format!("a successful {} of {}", first.missing[0], first.workload.keyspace()))
+        Some(format!("a successful {} of {}", first.missing[0], first.keyspace))
     }
 }
 
 impl Observer for Vec<Pending> {
     fn observe(&mut self, event: &Event) {
         let Some(key) = &event.key else { return };
-        for pending in self.iter_mut().filter(|it| is_in(it.workload.keyspace(), key)) {
+        for pending in self.iter_mut().filter(|it| is_in(&it.keyspace, key)) {
             pending.observe(key, event);
         }
         self.retain(|it| !it.missing.is_empty());

@@ -77,18 +77,19 @@ fn expiring_workloads(suite: &Suite) -> Result<(), ValidationError> {
 fn atomic_workloads(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         let workload = load.workload.build();
-        let needs_atomicity = match workload.datatype() {
-            Datatype::Register => workload.operations().contains(&Function::Cas),
+        let needs_atomicity = match workload.describe().datatype {
+            Datatype::Register => workload.describe().operations.contains(&Function::Cas),
             other => matches!(other, Datatype::Counter | Datatype::Lock),
         };
-        let is_atomic = suite.cluster.keyspaces.get(workload.keyspace()).is_none_or(|it| {
-            it.policy == Policy::Consensus
-                || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
-        });
+        let is_atomic =
+            suite.cluster.keyspaces.get(workload.describe().keyspace).is_none_or(|it| {
+                it.policy == Policy::Consensus
+                    || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
+            });
         if needs_atomicity && !is_atomic {
-            let message = format!("`{}` needs policy `consensus`", workload.name());
+            let message = format!("`{}` needs policy `consensus`", workload.describe().name);
             return Err(ValidationError::at(
-                steps!["cluster", "keyspaces", workload.keyspace(), "policy"],
+                steps!["cluster", "keyspaces", workload.describe().keyspace, "policy"],
                 message,
             ));
         }

@@ -66,7 +66,9 @@ impl Definition {
     /// Returns a mistake if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
-        if self.client == NO_CLIENT && workloads.any(|it| it.own_connector(&[]).is_none()) {
+        if self.client == NO_CLIENT
+            && workloads.any(|it| it.own_operations().and_then(|it| it.connector(&[])).is_none())
+        {
             return Err(ValidationError::at(
                 steps!["cluster", "target"],
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",

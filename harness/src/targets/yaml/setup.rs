@@ -141,7 +141,8 @@ impl Definition {
     /// Refuses a workload with compare-and-set on a server that lacks it. One that ignores the
     /// condition would otherwise be reported for violating a guarantee that it never gave.
     pub(super) async fn require_cas(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
-        let uses_cas = |load: &&Load| load.workload.build().operations().contains(&Function::Cas);
+        let uses_cas =
+            |load: &&Load| load.workload.build().describe().operations.contains(&Function::Cas);
         let Some(load) = suite.workloads.iter().find(uses_cas) else {
             return Ok(());
         };
@@ -154,7 +155,7 @@ impl Definition {
                 Ok(Ok(Some(defect))) => bail!(
                     "`{}` needs conditional writes, which {name} lacks: {defect}. Use the workload \
                      `register` or `set`",
-                    load.workload.build().name()
+                    load.workload.build().describe().name
                 ),
                 Ok(Err(error)) if Instant::now() < deadline => reason = format!("{name}: {error}"),
                 _ => bail!(

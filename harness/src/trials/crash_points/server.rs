@@ -29,8 +29,8 @@ pub(crate) const NETWORK_MODE: &str = "a recorded crash state";
 /// Returns why the crash states of `suite` need live runs, if they do.
 pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
     let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
-        !matches!(it.datatype(), Datatype::Custom | Datatype::Lock | Datatype::Watch)
-            && it.last().is_empty()
+        !matches!(it.describe().datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
+            && it.hooks().is_none_or(|it| it.final_checks().is_empty())
     });
     let reasons = [
         (suite.cluster.nodes > 1, "it has several nodes"),

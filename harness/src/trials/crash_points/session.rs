@@ -165,7 +165,7 @@ impl Session {
         for [request, reply] in self.events[first..].as_chunks_mut::<2>().0 {
             let key = request.key.as_deref().unwrap_or_default();
             let is_update = |load: &Load| {
-                key.split(':').next() == Some(load.workload.keyspace())
+                key.split(':').next() == Some(load.workload.describe().keyspace)
                     && load.workload.classify(&request.f, key, &request.value)
                         == Some(OperationKind::Update)
             };

@@ -153,7 +153,7 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
     for worker in workers {
         worker.await.expect("a worker ends").expect("it could record");
     }
-    let invocations = workload.final_reads(&store.keys());
+    let invocations = workload.describe().replica_reads(&store.keys());
     let reads = FinalReads {
         nodes,
         invocations,

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use checker::{
-    AwaitedData, Budget, Checker, Finding, Function, History, Needs, Property, Terms, Value,
-    Verdict,
+    AwaitedData, Budget, Checker, Finding, History, Needs, Property, Terms, Value, Verdict,
 };
 use harness::plan::Plan;
 use harness::plan::suite::Suite;
 use serde_json::json;
 use workloads::objects::QueueOptions;
-use workloads::{ChaCha8Rng, Datatype, Generator, Invocation, Workload, WorkloadOptions};
+use workloads::{
+    ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Workload, WorkloadInfo,
+    WorkloadOptions,
+};
 
 use super::evidence::{suite, workspace};
 use crate::faults::custom::schism;
@@ -39,32 +41,31 @@ impl WorkloadOptions for Mailbox {
 }
 
 impl Workload for Mailbox {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn datatype(&self) -> Datatype {
-        Datatype::Queue
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        queue().operations()
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = queue().describe().operations;
+        WorkloadInfo::new(Self::NAME, Self::NAME, Datatype::Queue, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         queue().generator(rng)
     }
 
+    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(self.clone())]
+    }
+
+    fn final_reads(&self) -> Option<&dyn FinalReads> {
+        Some(self)
+    }
+}
+
+impl FinalReads for Mailbox {
     fn start_drain(&self, history: &History) -> Vec<Invocation> {
-        queue().start_drain(history)
+        queue().final_reads().unwrap().start_drain(history)
     }
 
     fn continue_drain(&self, last: &Invocation, result: &Value) -> Option<Invocation> {
-        queue().continue_drain(last, result)
-    }
-
-    fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(self.clone())]
+        queue().final_reads()?.continue_drain(last, result)
     }
 }
 

@@ -19,9 +19,14 @@ pub(crate) fn differences<'v>(
     history: &History,
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
-    let split = LazyCell::new(|| workload.split_replies(history));
+    let split = LazyCell::new(|| {
+        workload
+            .final_reads()
+            .and_then(|it| it.split_replies(history))
+            .unwrap_or_else(ReplyPart::opaque)
+    });
     let mut comparison = Comparison::default();
-    workload.keyspace().clone_into(&mut comparison.keyspace);
+    workload.describe().keyspace.clone_into(&mut comparison.keyspace);
     for (index, (read, replies)) in reads.enumerate() {
         comparison.has_compared |= replies.len() > 1;
         if replies.iter().all_equal() {

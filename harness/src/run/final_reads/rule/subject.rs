@@ -11,9 +11,8 @@ use super::Context;
 use crate::plan::suite::{Load, Suite};
 use crate::plan::targets::IsolatedRead;
 use crate::run::clients::local_reads::{INFERRED, ISOLATED};
-use crate::run::clients::needs_all_replicas;
+use crate::run::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::run::evidence::workload_history::WorkloadHistory;
-use crate::run::owned;
 
 pub(crate) struct Subject {
     pub(crate) workload: Arc<dyn Workload>,
@@ -37,7 +36,7 @@ impl Subject {
     pub(super) fn new(suite: &Suite, load: &Load) -> Subject {
         let workload = load.workload.build();
         let target = suite.cluster.database();
-        let replicas = target.replicas(suite, workload.keyspace());
+        let replicas = target.replicas(suite, workload.describe().keyspace);
         let checkers = workload.checkers(replicas, &Budget::default());
         let is_isolated = target.deployment().isolated_reads.is_some();
         Subject {
@@ -48,26 +47,21 @@ impl Subject {
             replicas,
             declared_replicas: target.deployment().replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
-            has_ordinary_reads: workload.operations().contains(&Function::Read),
+            has_ordinary_reads: workload.describe().operations.contains(&Function::Read),
             placement: suite.nodes_of(&load.placement),
             workload,
         }
     }
 
     pub(crate) fn keyspace(&self) -> &str {
-        self.workload.keyspace()
+        self.workload.describe().keyspace
     }
 
     /// Returns what a round of this `kind` sends to each node: nothing if the workload has no such stage.
     pub(super) fn invocations(&self, cx: &Context<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
-        let keys = owned(&history.keys(self.keyspace()));
-        let (local, others): (Vec<_>, Vec<_>) = self
-            .workload
-            .final_reads(&keys)
-            .into_iter()
-            .partition(|it| it.f == Function::ReadReplica);
-        let transactions = || [others, self.workload.final_transactions(history)].concat();
+        let local = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
+        let transactions = || final_transactions(&*self.workload, history);
         // A replica that may still lag would answer a transaction with stale data, which is no violation.
         let has_had_time = cx.facts.target != TargetState::Unsettled
             && (cx.is_quiescent == Some(true) || self.was_compared_in_time(cx));
@@ -78,7 +72,7 @@ impl Subject {
             RoundKind::Comparison if cx.compares() => transactions(),
             RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local),
             RoundKind::Transactions if has_had_time => transactions(),
-            RoundKind::Drain if has_had_time => self.workload.start_drain(history),
+            RoundKind::Drain if has_had_time => start_drain(&*self.workload, history),
             _ => Vec::new(),
         }
     }

@@ -30,7 +30,7 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
         let has_only_deadlines =
             checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));
         ensure!(
-            !has_only_deadlines || workload.checker_command().is_some(),
+            !has_only_deadlines || workload.describe().checker_command.is_some(),
             "`{}` of {} has only availability properties, which explorations do not check",
             load.workload.keyspace(),
             suite.suite

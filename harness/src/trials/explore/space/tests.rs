@@ -271,7 +271,7 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
         let space = of(name);
         let recipe = Opening::of(&space).recipes.remove(0);
         let suite = space.draw(&mut Choices::following(Seed(1).stream("test"), recipe)).suite;
-        let operations = suite.workloads[0].workload.build().operations();
+        let operations = suite.workloads[0].workload.build().describe().operations;
         assert_eq!(operations.contains(&checker::Function::Delete), deletes, "{name}");
         assert_eq!(suite.faults.iter().all(|it| it.kind() != "scenario"), deletes, "{name}");
     }

@@ -102,7 +102,7 @@ fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() 
     let suite = &grid.cells[1].suite;
     assert!(suite.phases.faults > grid.detection && !grid.detection.is_zero());
     let load = &suite.workloads[1];
-    let options = load.workload.build().client_options();
+    let options = load.workload.build().describe().client_options;
     assert_eq!([options.r, options.w], [Some(Level::One), Some(Level::Quorum)]);
     let in_flight = f64::from(RATE_OF_TARGETS) * load.timeout.as_secs_f64();
     assert!(f64::from(load.clients) > in_flight, "timeouts would hold up other requests");
