@@ -33,7 +33,7 @@ impl Tradeoffs {
 
     fn recommend(&self, need: &'static str, keyspace: Keyspace, reason: String) -> Recommendation {
         let mut choice = keyspace.sizes();
-        if self.setup.target.is_none() {
+        if self.setup.facts.has_policies {
             choice =
                 format!("{choice}, {} quorums, {}", keyspace.quorum(), keyspace.policy_in_words());
         }
@@ -78,12 +78,11 @@ impl Tradeoffs {
         // Larger quorums than necessary can only seem more available, by chance.
         let smallest = candidates.min_set_by_key(|it| it.keyspace.r + it.keyspace.w);
         let cost = smallest.into_iter().max_by(|a, b| served(a).total_cmp(&served(b)))?;
-        let limit = match self.setup.target {
-            None => "for that, or under clock skew, use the policy register or consensus.",
-            Some(_) => {
-                "an update that depends on a read, as of a balance, also needs a conditional write. \
+        let limit = if self.setup.facts.has_policies {
+            "for that, or under clock skew, use the policy register or consensus."
+        } else {
+            "an update that depends on a read, as of a balance, also needs a conditional write. \
                  Durability across a power loss was not tested."
-            }
         };
         let reason = format!(
             "These quorums are strict and overlap, so a read sees every acknowledged write, if clocks agree. {} {} \

@@ -34,7 +34,7 @@ use self::availability::Availability;
 use self::cart::Cart;
 use self::convergence::Convergence;
 use self::freshness::Cost;
-pub use self::setup::{Datacentre, Experiment, Keyspace, Setup};
+pub use self::setup::{Datacentre, Experiment, Keyspace, Setup, TargetFacts};
 use super::{Cell, PropertyVerdict, Samples, Share, Sweep};
 use crate::directory::{RunDirectory, write_report};
 use crate::report::files::{RenderError, json, load_history};
@@ -166,9 +166,9 @@ impl Tradeoffs {
 
     /// Adds the gaps in the figures, and recommends configurations if there are none.
     fn conclude(&mut self) {
-        let is_bundled = self.setup.target.is_none();
-        // The store notices a fault so soon that the whole of a short one is as good as its later part.
-        if is_bundled && !suffice(self.availability.iter().flat_map(Availability::shares).collect())
+        let facts = self.setup.facts;
+        if facts.detects_faults_quickly
+            && !suffice(self.availability.iter().flat_map(Availability::shares).collect())
         {
             self.setup.detection_ms = None;
             self.availability.iter_mut().for_each(|it| it.detection = None);
@@ -181,7 +181,10 @@ impl Tradeoffs {
             ),
             ("freshness", suffice(self.costs.iter().flat_map(Cost::shares).collect())),
             ("latency", self.costs.iter().all(|it| it.total_us().is_some())),
-            ("carts", !is_bundled || suffice(self.carts.iter().flat_map(Cart::shares).collect())),
+            (
+                "carts",
+                !facts.has_policies || suffice(self.carts.iter().flat_map(Cart::shares).collect()),
+            ),
         ];
         let sparse =
             topics.iter().filter(|(_, suffices)| !suffices).map(|(topic, _)| topic).join(", ");
@@ -214,30 +217,32 @@ impl Tradeoffs {
     }
 
     fn unanswered_questions(&self) -> Vec<LeftOut> {
-        let is_external = self.setup.target.is_some();
+        let facts = self.setup.facts;
         let questions = [
             (
                 self.setup.detection_ms.is_none(),
                 "Before and after failure detection",
-                if is_external {
-                    "the target does not set `quorums.failure-detection`"
-                } else {
+                if facts.detects_faults_quickly {
                     "the faults are too short"
+                } else {
+                    "the target does not set `quorums.failure-detection`"
                 },
             ),
             (
-                self.setup.nodes != self.setup.n && is_external,
+                self.setup.nodes != self.setup.n && !facts.has_known_placement,
                 "Availability by quorum theory",
                 "with more nodes than replicas it depends on the placement",
             ),
             (!self.setup.datacentres.is_empty(), "The WARS model", "it covers one data centre"),
             (
-                is_external && self.convergence.is_empty() && !self.availability.is_empty(),
+                !facts.reports_convergence
+                    && self.convergence.is_empty()
+                    && !self.availability.is_empty(),
                 "The time to converge",
                 "the target shows a node's own copy only while that node is isolated, or not at all",
             ),
             (
-                is_external,
+                !facts.has_policies,
                 "Shopping carts",
                 "they compare two conflict policies of the bundled store",
             ),

@@ -62,7 +62,7 @@ impl Model<'_> {
         // The acknowledgement has to reach the client, and the read its coordinator.
         let after_ms = read.after_ms + self.hop(random) + self.hop(random);
         let mut replicas: Vec<u8> = (0..self.nodes()).collect();
-        if !self.is_bundled() {
+        if !self.setup.facts.has_known_placement {
             replicas.shuffle(random);
         }
         replicas.truncate(self.setup.n.into());
@@ -101,10 +101,6 @@ impl Model<'_> {
 
     fn nodes(&self) -> u8 {
         self.setup.probed_nodes.unwrap_or(self.setup.n)
-    }
-
-    fn is_bundled(&self) -> bool {
-        self.setup.target.is_none()
     }
 
     fn tail(&self, random: &mut ChaCha8Rng) -> f64 {
@@ -148,7 +144,9 @@ impl Trial<'_> {
     fn distance(&self, coordinator: u8, replica: u8) -> u8 {
         let nodes = self.model.nodes();
         let rank = |node: u8| match self.replicas.iter().position(|it| *it == node) {
-            _ if self.model.is_bundled() => usize::from((node + nodes - coordinator) % nodes),
+            _ if self.model.setup.facts.has_known_placement => {
+                usize::from((node + nodes - coordinator) % nodes)
+            }
             Some(position) if node != coordinator => position + 1,
             _ => 0,
         };
@@ -181,7 +179,8 @@ impl Routing for Trial<'_> {
     fn write(&mut self) -> Vec<Exchange> {
         let exchanges = self.replicas.clone().into_iter().map(|replica| {
             let distance = self.distance(self.read.writer, replica);
-            let is_urgent = distance < self.model.keyspace.w || !self.model.is_bundled();
+            let is_urgent =
+                distance < self.model.keyspace.w || !self.model.setup.facts.batches_writes;
             let sent = if is_urgent { 0.0 } else { self.model.batching(distance, self.random) };
             let commit = self.model.commit(self.random);
             self.exchange(self.read.writer, replica, sent, commit)

@@ -15,6 +15,9 @@ pub struct Setup {
     /// The name of the target. `None`: the bundled store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
+    /// What is known about the target.
+    #[serde(skip)]
+    pub facts: TargetFacts,
     /// Replicas of each key, in all data centres together.
     pub n: u8,
     /// Nodes under faults.
@@ -46,6 +49,22 @@ pub struct Setup {
     /// The keyspaces of all runs.
     #[serde(skip)]
     pub keyspaces: Vec<Keyspace>,
+}
+
+/// The facts about a target on which the model and the advice depend. By default none is known to hold.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub struct TargetFacts {
+    /// Whether the replicas of each key are known. A read then prefers those whose names follow the coordinator's.
+    pub has_known_placement: bool,
+    /// Whether a write waits to share a packet, except on its way to the first W replicas.
+    pub batches_writes: bool,
+    /// Whether nodes notice a fault so soon that the whole of a short one is as good as its later part.
+    pub detects_faults_quickly: bool,
+    /// Whether each keyspace chooses its conflict policy, and strict or sloppy quorums.
+    pub has_policies: bool,
+    /// Whether nodes report when their replicas agree, so that no copies must be read.
+    pub reports_convergence: bool,
 }
 
 /// A data centre with its share of the replicas.

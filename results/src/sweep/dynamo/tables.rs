@@ -119,8 +119,11 @@ impl Tradeoffs {
                 .chain([runs])
                 .collect()
         });
-        let title =
-            if self.setup.target.is_some() { "converged within" } else { "time to converge" };
+        let title = if self.setup.facts.reports_convergence {
+            "time to converge"
+        } else {
+            "converged within"
+        };
         filled(&[title], &["min", "max", "runs"], rows.collect())
     }
 

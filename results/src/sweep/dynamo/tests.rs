@@ -31,7 +31,14 @@ fn history(completions: &Value) -> History {
 }
 
 fn setup() -> Setup {
-    Setup { n: 3, nodes: 5, delay_ms: 5.0, tail_ms: 5.0, hedge_ms: 1e3, ..Setup::default() }
+    let facts = TargetFacts {
+        has_known_placement: true,
+        batches_writes: true,
+        detects_faults_quickly: true,
+        has_policies: true,
+        reports_convergence: true,
+    };
+    Setup { facts, n: 3, nodes: 5, delay_ms: 5.0, tail_ms: 5.0, hedge_ms: 1e3, ..Setup::default() }
 }
 
 fn percent(count: u64) -> Share {
@@ -146,6 +153,7 @@ fn one_anomaly_rules_a_configuration_out() {
 fn external(sizes: &[[u8; 2]]) -> Tradeoffs {
     let mut tradeoffs = Tradeoffs { carts: Vec::new(), ..lucky(sizes, false) };
     tradeoffs.setup.target = Some("db".to_owned());
+    tradeoffs.setup.facts = TargetFacts::default();
     tradeoffs
 }
 
@@ -308,7 +316,7 @@ fn the_time_until_reads_are_fresh_follows_the_tail() {
     let exponential = 5.0 + 5.0 * f64::ln(1000.0 / 1.5);
     let pareto = 5.0 + 5.0 * (f64::sqrt(1000.0 / 1.5) - 1.0);
     for (tail_shape, expected) in [(None, exponential), (Some(2.0), pareto)] {
-        let setup = &Setup { target: Some("db".to_owned()), tail_shape, ..setup() };
+        let setup = &Setup { facts: TargetFacts::default(), tail_shape, ..setup() };
         let keyspace = Keyspace::new(Experiment::Freshness, [1, 1], false, 0);
         let model = Model { setup, keyspace, local_reads_ms: &[0.0], local_writes_ms: &[0.0] };
         let ratio = model.time_until_fresh_ms().unwrap() / expected;

@@ -107,10 +107,12 @@ impl Tradeoffs {
         ))
     }
 
-    /// Says which registers lost acknowledged writes. For the bundled store the carts tell more.
+    /// Says which registers lost acknowledged writes. With conflict policies, the carts tell more.
     pub(super) fn describe_losses(&self) -> Option<String> {
         // Only complete measurements show that nothing was lost.
-        self.setup.target.as_ref().filter(|_| self.gaps.is_empty() || !self.losses.is_empty())?;
+        if self.setup.facts.has_policies || !self.gaps.is_empty() && self.losses.is_empty() {
+            return None;
+        }
         let faults = self.losses.iter().map(|it| &it.fault).unique();
         let mut faults = faults.map(|fault| {
             let losses = self.losses.iter().filter(|it| it.fault == *fault);

@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
-use results::sweep::dynamo::{Experiment, Keyspace, Setup};
+use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
 use store::config::Quorum;
 use workloads::Level;
 
@@ -164,6 +164,13 @@ impl Experiments<'_> {
         let name =
             if self.subject.is_suite { &self.cluster.suite.suite } else { &self.subject.name };
         setup.target = (!self.is_bundled()).then(|| name.clone());
+        setup.facts = TargetFacts {
+            has_known_placement: self.is_bundled(),
+            batches_writes: self.is_bundled(),
+            detects_faults_quickly: self.is_bundled(),
+            has_policies: self.is_bundled(),
+            reports_convergence: self.is_bundled(),
+        };
         setup.n = self.cluster.n();
         setup.nodes = self.cluster.suite.client_nodes().len() as u8;
         setup.datacentres = self.cluster.datacentres();
