@@ -13,7 +13,7 @@ const KEYS: [(&str, (u64, u64)); 5] = [
     ("many", (60, 20)),
     ("cold", (500, 10)),
 ];
-/// Keys that are in use before, during and after a fault. Only the bundled store gets them.
+/// Keys that are in use before, during and after a fault.
 const LONG_LIVED: (&str, (u64, u64)) = ("long-lived", (12, 200));
 
 /// Draws the options of one workload for one run. Its public fields tell the exploration how to
@@ -29,20 +29,26 @@ pub struct Variation<'a> {
     pub keeps_clients: bool,
     /// Whether registers get deletes although the suite has none.
     pub adds_deletes: bool,
-    pub(crate) is_bundled: bool,
+    /// Whether keys may stay in use from before a fault until after it.
+    pub has_long_lived_keys: bool,
+    /// Whether the clients act on `long-values`, so that it is drawn.
+    pub has_long_values: bool,
+    /// Whether the clients send causal contexts, so that `adds` is drawn.
+    pub has_causal_contexts: bool,
     choose: &'a mut dyn FnMut(&str, &[String]) -> usize,
 }
 
 impl<'a> Variation<'a> {
     /// Creates a variation. `choose` gets the name of a choice and its labels, and returns an index.
-    /// `is_bundled` adds the options that only clients of the bundled store act on.
-    pub fn new(is_bundled: bool, choose: &'a mut dyn FnMut(&str, &[String]) -> usize) -> Self {
+    pub fn new(choose: &'a mut dyn FnMut(&str, &[String]) -> usize) -> Self {
         Variation {
             requests: 1.0,
             is_searched: false,
             keeps_clients: false,
             adds_deletes: false,
-            is_bundled,
+            has_long_lived_keys: false,
+            has_long_values: false,
+            has_causal_contexts: false,
             choose,
         }
     }
@@ -64,7 +70,10 @@ impl<'a> Variation<'a> {
 
     /// Draws `keys` and `ops-per-key`.
     pub(crate) fn keys(&mut self) -> (u64, u64) {
-        self.labelled("keys", KEYS.into_iter().chain(self.is_bundled.then_some(LONG_LIVED)))
+        self.labelled(
+            "keys",
+            KEYS.into_iter().chain(self.has_long_lived_keys.then_some(LONG_LIVED)),
+        )
     }
 
     pub(crate) fn read_ratio(&mut self) -> f64 {

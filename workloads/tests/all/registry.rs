@@ -57,7 +57,7 @@ fn a_registered_workload_is_parsed_varied_and_described() {
     registry::register::<Locks>();
     assert_eq!(registry::all().iter().filter(|it| it.name() == "locks").count(), 1);
     let mut spec = parse("locks:").unwrap();
-    spec.vary(&mut Variation::new(false, &mut |_, _| 1));
+    spec.vary(&mut Variation::new(&mut |_, _| 1));
     assert_eq!(json!(spec), json!({"locks": {"count": 9, "fair": false}}));
     let error = parse("\nlocks: { count: 1, fair: 3 }").unwrap_err();
     assert!(error.contains("fair: invalid type") && error.contains("line 2"), "{error}");
@@ -137,7 +137,7 @@ fn every_workload_takes_a_checker_command_and_keeps_it_in_plans() {
         assert_eq!(json!(spec), written);
         assert_eq!(spec.validate(), plain.validate());
         assert_eq!(checkers(&spec), [checkers(&plain), vec!["command"]].concat());
-        spec.vary(&mut Variation::new(false, &mut |_, _| 0));
+        spec.vary(&mut Variation::new(&mut |_, _| 0));
         assert_eq!(spec.checker_commands()[0].to_string(), "`./check 1`");
         assert_eq!(schema["properties"][name]["properties"]["check-command"]["type"], "array");
     }

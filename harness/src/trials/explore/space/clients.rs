@@ -92,7 +92,10 @@ fn vary_load(
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let mut choose =
         |choice: &str, labels: &[String]| choices.labelled(&name(choice), labels.iter().zip(0..));
-    let mut variation = Variation::new(has_keyspaces, &mut choose);
+    let mut variation = Variation::new(&mut choose);
+    variation.has_long_lived_keys = has_keyspaces;
+    variation.has_long_values = has_keyspaces;
+    variation.has_causal_contexts = has_keyspaces;
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
