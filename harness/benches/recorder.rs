@@ -147,7 +147,7 @@ fn workload() -> (SharedGenerator, Arc<dyn Connector>) {
     let generator = workload.generator(Seed(1).stream("workload/register"));
     (
         Arc::new(Mutex::new(generator)),
-        workloads::connector(&*workload, &workloads::Protocol::Schism, &[])
+        workloads::connector(&*workload, &harness::targets::bundled::clients::StoreDriver, &[])
             .expect("the store runs it"),
     )
 }

@@ -37,6 +37,7 @@ pub use crate::{
     cluster::{Cluster, Disk, Links},
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::{Plan, fault::Impaired, suite::Suite},
+    targets::bundled::clients::StoreDriver,
     targets::{
         Capability, Launch, MarkSource, MayExit, NodeContext, NodeGroup, NodeKind, Peer,
         ReplicaState, RestartPolicy, StartCondition, Status, Target, ValidationError, membership,

@@ -71,7 +71,7 @@ pub struct ClientOptions {
     /// Where an add takes its causal context from.
     pub adds: Adds,
     /// Whether a read of several siblings records their number.
-    pub(crate) count_siblings: bool,
+    pub count_siblings: bool,
     /// The isolation level of transactions. `None`: the strongest.
     pub isolation: Option<SqlIsolation>,
     /// Whether the keys of transactions hold lists, and not single values.

@@ -15,18 +15,18 @@ use std::collections::BTreeSet;
 pub const UNREADABLE: i64 = -1;
 
 /// Encodes `elements`.
-pub(crate) fn encode(elements: &BTreeSet<i64>) -> String {
+pub fn encode(elements: &BTreeSet<i64>) -> String {
     let texts: Vec<String> = elements.iter().map(i64::to_string).collect();
     texts.join(" ")
 }
 
 /// Decodes the elements of `text`.
-pub(crate) fn decode(text: &[u8]) -> impl Iterator<Item = i64> {
+pub fn decode(text: &[u8]) -> impl Iterator<Item = i64> {
     text.split(|byte| *byte == b' ').filter(|word| !word.is_empty()).map(integer)
 }
 
 /// Decodes one decimal value.
-pub(crate) fn integer(text: &[u8]) -> i64 {
+pub fn integer(text: &[u8]) -> i64 {
     std::str::from_utf8(text).ok().and_then(|digits| digits.parse().ok()).unwrap_or(UNREADABLE)
 }
 

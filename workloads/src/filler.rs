@@ -20,7 +20,7 @@ const LETTERS: usize = 4000;
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /// Encodes `number` with its letters.
-pub(crate) fn fill(number: i64) -> String {
+pub fn fill(number: i64) -> String {
     let mut bytes = [0; LETTERS];
     ChaCha8Rng::seed_from_u64(number.cast_unsigned()).fill_bytes(&mut bytes);
     let letters = bytes.iter().map(|byte| char::from(ALPHABET[usize::from(byte % 64)]));
@@ -29,7 +29,7 @@ pub(crate) fn fill(number: i64) -> String {
 }
 
 /// Decodes `text`, and verifies its letters.
-pub(crate) fn number(text: &[u8]) -> i64 {
+pub fn number(text: &[u8]) -> i64 {
     let number = text.split(|&byte| byte == b' ').next().map_or(UNREADABLE, integer);
     if fill(number).as_bytes() == text { number } else { UNREADABLE }
 }

@@ -30,7 +30,6 @@
 mod activity;
 pub mod antithesis;
 pub mod bench;
-mod bundled;
 pub mod cas_register;
 mod checker_command;
 pub mod client;
@@ -41,7 +40,7 @@ pub mod elements;
 pub mod etcd;
 #[doc(hidden)]
 pub mod exported;
-mod filler;
+pub mod filler;
 mod final_reads;
 pub mod foreign;
 pub mod generator;
@@ -64,7 +63,6 @@ pub mod register;
 pub mod registry;
 mod reply_parts;
 pub mod request_error;
-mod resp_client;
 mod resp_stream;
 pub mod set;
 pub mod spec;

@@ -18,6 +18,7 @@
 //! error words of the store's protocol.
 
 use checker::Function;
+use resp::Reply;
 
 use crate::client::Completion;
 
@@ -89,6 +90,11 @@ fn is_definite(trouble: &RequestError) -> bool {
         RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
         RequestError::Refused(_) => trouble.begins_with(&DEFINITE),
     }
+}
+
+/// Returns the error for a reply that is impossible for its request.
+pub fn garbled(reply: &Reply) -> RequestError {
+    RequestError::Garbled(format!("{reply:?}"))
 }
 
 #[cfg(test)]

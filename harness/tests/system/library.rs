@@ -9,7 +9,7 @@ use harness::api::Runner;
 use harness::plan::Plan;
 use harness::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use harness::targets::{Capability, Launch, NodeContext, ReplicaState, Target};
-use workloads::{BoxFuture, Driver, Protocol, RegisterOptions, Workload, WorkloadOptions};
+use workloads::{BoxFuture, Driver, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -44,7 +44,7 @@ impl Target for Standalone {
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Protocol::Schism)
+        Arc::new(harness::api::StoreDriver)
     }
 
     fn capabilities(&self) -> Vec<Capability> {

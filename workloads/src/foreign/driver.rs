@@ -13,34 +13,37 @@ use super::redis_cluster::ClusterConnector;
 use super::s3::S3Connector;
 use super::transactions::TransactionConnector;
 use crate::etcd::Reads;
-use crate::{Connector, Datatype, Driver, Login, LoginDriver, Operations, Protocol, bundled};
+use crate::{Connector, Datatype, Driver, Login, LoginDriver, Operations, Protocol};
 
 impl Driver for Protocol {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
-        match (self, datatype) {
-            (Protocol::Schism, _) => bundled::supports(datatype, f),
-            (Protocol::Nats, Datatype::Log) => matches!(f.name(), "send" | "poll"),
-            (
-                Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions,
-                Datatype::Lock,
-            ) => matches!(f.name(), "acquire" | "renew" | "release"),
-            (
-                Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions,
-                Datatype::Watch,
-            ) => matches!(f.name(), "write" | "delete" | "watch" | "read-at" | "compact"),
-            (_, Datatype::Set) => matches!(f, Read | Add | ReadReplica),
-            // A transaction of Redis Cluster is limited to one hash slot.
-            (Protocol::RedisCluster | Protocol::S3, Datatype::Transactional)
-            | (Protocol::Nats, _) => false,
-            (_, Datatype::Register) => matches!(f, Read | Write | Cas | Delete | ReadReplica),
-            (_, Datatype::Transactional) if f.name() == "select" => {
-                matches!(
-                    self,
-                    Protocol::Postgres | Protocol::PostgresImpatient | Protocol::Command(_)
-                )
+        let is_command = matches!(self, Protocol::Command(_));
+        let is_postgres = matches!(self, Protocol::Postgres | Protocol::PostgresImpatient);
+        let is_etcd = matches!(
+            self,
+            Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions
+        );
+        // A transaction of Redis Cluster is limited to one hash slot.
+        let has_transactions = is_command
+            || is_postgres
+            || is_etcd
+            || matches!(self, Protocol::Redis | Protocol::RedisWait);
+        let has_registers =
+            has_transactions || matches!(self, Protocol::RedisCluster | Protocol::S3);
+        let is_nats = *self == Protocol::Nats;
+        match datatype {
+            Datatype::Log if is_nats => matches!(f.name(), "send" | "poll"),
+            Datatype::Lock if is_etcd => matches!(f.name(), "acquire" | "renew" | "release"),
+            Datatype::Watch if is_etcd => {
+                matches!(f.name(), "write" | "delete" | "watch" | "read-at" | "compact")
             }
-            (_, Datatype::Transactional) => matches!(f, Txn | Read | Transfer),
-            _ => matches!(self, Protocol::Command(_)),
+            Datatype::Set => (has_registers || is_nats) && matches!(f, Read | Add | ReadReplica),
+            Datatype::Register => {
+                has_registers && matches!(f, Read | Write | Cas | Delete | ReadReplica)
+            }
+            Datatype::Transactional if f.name() == "select" => is_postgres || is_command,
+            Datatype::Transactional => has_transactions && matches!(f, Txn | Read | Transfer),
+            _ => is_command,
         }
     }
 
@@ -87,8 +90,11 @@ impl Driver for LoginDriver {
         };
         let postgres =
             |login, is_impatient| Arc::new(PostgresConnector { login, has_sets, is_impatient });
+        #[expect(
+            clippy::match_wildcard_for_single_variants,
+            reason = "only these have clients here"
+        )]
         match &self.protocol {
-            Protocol::Schism => bundled::connector(operations),
             Protocol::Redis => Arc::new(RedisConnector { login, has_sets, waits: false }),
             Protocol::RedisWait => Arc::new(RedisConnector { login, has_sets, waits: true }),
             Protocol::RedisCluster => Arc::new(ClusterConnector { login, has_sets }),
@@ -104,6 +110,7 @@ impl Driver for LoginDriver {
             Protocol::Command(words) => {
                 Arc::new(CommandConnector::new(words, datatype, login).with_quorums(options))
             }
+            other => unreachable!("{other:?} supports no operation: its target has the driver"),
         }
     }
 }

@@ -61,7 +61,7 @@ impl LoginDriver {
                     postgres::standing(server, login).await?
                 }
                 Protocol::Nats => nats::standing(server, login).await?,
-                Protocol::Schism | Protocol::Command(_) | Protocol::S3 => return Ok(None),
+                _ => return Ok(None),
             }))
         };
         tokio::time::timeout(timeout, request).await?

@@ -39,6 +39,7 @@ const NOT_REPLICA: &str = "NOTREPLICA";
 )]
 pub enum Protocol {
     /// The bundled store's own clients.
+    // Only a name that suites can write. It supports no operation here, because that target has its own driver.
     #[default]
     Schism,
     /// Redis, Valkey and other servers with its commands. Clients look for a server that takes
@@ -96,7 +97,15 @@ impl Protocol {
 
     /// Whether [`Protocol::standing`] can tell a server's role and progress.
     pub fn has_standing(&self) -> bool {
-        !matches!(self, Protocol::Schism | Protocol::Command(_) | Protocol::S3)
+        self.needs_primary()
+            || matches!(
+                self,
+                Protocol::RedisCluster
+                    | Protocol::Etcd
+                    | Protocol::EtcdSerializable
+                    | Protocol::EtcdTransactions
+                    | Protocol::Nats
+            )
     }
 
     /// Returns what a server says of itself. `None` if its protocol does not tell.

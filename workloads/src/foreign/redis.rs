@@ -23,12 +23,11 @@ use super::command::BrokenClient;
 use super::login::LOGIN_HINT;
 use super::redirection::refuse_shards;
 use super::{Leadership, Login, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
-use crate::request_error::{RequestError, is_read, unanswered};
-use crate::resp_client::{Answer, garbled};
+use crate::request_error::{RequestError, garbled, is_read, unanswered};
 
 /// The error of an operation that only the primary takes, if a replica was asked.
 pub(super) const REPLICA: &str = "READONLY it is a replica";

@@ -20,11 +20,10 @@ use super::redis::{
     ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
 };
 use super::{Leadership, Login, NOT_REPLICA, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
-use crate::request_error::{RequestError, unanswered};
-use crate::resp_client::{Answer, garbled};
+use crate::request_error::{RequestError, garbled, unanswered};
 
 /// How often a client follows a key to another server.
 const REDIRECTS_MAX: usize = 3;

@@ -16,6 +16,7 @@ pub(crate) fn all(argument: &Value) -> impl Iterator<Item = (&str, &Value)> {
     })
 }
 
-pub(crate) fn number(argument: &Value, name: &str) -> Option<i64> {
+/// Returns the field `name` of `argument`, if it is a number.
+pub fn number(argument: &Value, name: &str) -> Option<i64> {
     all(argument).find(|it| it.0 == name)?.1.number()
 }

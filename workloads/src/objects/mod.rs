@@ -2,7 +2,7 @@
 
 mod counter;
 mod counter_sums;
-pub(crate) mod fields;
+pub mod fields;
 mod lock;
 mod log;
 mod queue;

@@ -88,8 +88,10 @@ fn every_workload_has_a_default_that_some_client_runs() {
             (workload.describe().name, workload.describe().keyspace),
             (entry.name(), spec.keyspace())
         );
-        let drivers = [Protocol::Schism, Protocol::Command(Vec::new())];
-        assert!(drivers.iter().any(|it| workloads::connector(&*workload, it, &[]).is_ok()));
+        // Only the driver of the bundled store runs pipelines.
+        let is_supported =
+            workloads::connector(&*workload, &Protocol::Command(Vec::new()), &[]).is_ok();
+        assert_eq!(is_supported, entry.name() != "pipeline");
     }
 }
 

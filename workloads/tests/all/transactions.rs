@@ -144,7 +144,7 @@ fn the_default_promise_follows_from_the_isolation() {
 
 #[test]
 fn servers_without_transactions_have_no_clients() {
-    for server in [Protocol::Schism, Protocol::Nats, Protocol::RedisCluster, Protocol::S3] {
+    for server in [Protocol::Nats, Protocol::RedisCluster, Protocol::S3] {
         assert!(
             workloads::connector(&*workload("append: {}"), &server, &[]).is_err(),
             "{server:?}"

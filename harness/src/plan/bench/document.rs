@@ -103,7 +103,10 @@ impl Document {
         let file = self.bench.clone();
         let mix = asked.mix.or(file.mix).unwrap_or_default();
         let spike = asked.spike.or(file.spike);
-        let protocol = BenchProtocol::of(&speaks).ok_or_else(no_keys)?;
+        let protocol = match &speaks {
+            workloads::Protocol::Schism => BenchProtocol::Resp,
+            other => BenchProtocol::of(other).ok_or_else(no_keys)?,
+        };
         let takes_many = !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
         let kept = file
             .thresholds

@@ -1,5 +1,6 @@
 //! The bundled store as a target.
 
+pub mod clients;
 pub(crate) mod clock;
 mod config;
 pub mod control;
@@ -60,7 +61,7 @@ impl Target for Bundled {
     }
 
     fn driver(&self) -> Arc<dyn Driver> {
-        Arc::new(Protocol::Schism)
+        Arc::new(clients::StoreDriver)
     }
 
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {

@@ -29,11 +29,10 @@ use std::{io, iter};
 use checker::{Function, Value};
 
 use super::{Leadership, Login, NOT_REPLICA, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
 use crate::elements::integer;
 use crate::generator::Invocation;
 use crate::request_error::unanswered;
-use crate::resp_client::Answer;
 use connection::{Connection, Error};
 
 /// The most replicas that a stream can have.

@@ -22,8 +22,7 @@ use crate::foreign::command::BrokenClient;
 use crate::foreign::redirection::refuse_shards;
 use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary, open};
 use crate::foreign::{Protocol, definite};
-use crate::request_error::RequestError;
-use crate::resp_client::garbled;
+use crate::request_error::{RequestError, garbled};
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
 

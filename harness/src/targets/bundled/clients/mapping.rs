@@ -1,4 +1,4 @@
-//! Clients of the bundled store, which carry out operations as RESP requests on one connection.
+//! Carries out operations as RESP requests on one connection.
 //!
 //! Each datatype has a [`RespMapping`], which defines the requests of an operation and how to read the
 //! replies. Errors are handled alike for all workloads, by [`classify`].
@@ -6,20 +6,15 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use checker::{Function, Value};
+use checker::Function;
 use resp::Reply;
-
-use crate::client::{BoxFuture, Client, Completion, Connector};
-use crate::connection::Connection;
-use crate::elements;
-use crate::generator::Invocation;
-use crate::request_error::{RequestError, classify};
-
-/// A reply, and for a replica read its version.
-pub(crate) type Answer = (Value, Option<String>);
+use workloads::client::{Answer, BoxFuture, Client, Completion, Connector};
+use workloads::connection::Connection;
+use workloads::request_error::{RequestError, classify, garbled};
+use workloads::{Invocation, elements};
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
-pub(crate) trait RespMapping: Clone + Send + Sync + 'static {
+pub(super) trait RespMapping: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`Step`] failed, because only some steps can
     /// have had an effect.
     fn speak<'a>(
@@ -31,7 +26,7 @@ pub(crate) trait RespMapping: Clone + Send + Sync + 'static {
 
 /// The step of an operation that failed.
 #[derive(Debug)]
-pub(crate) enum Step {
+pub(super) enum Step {
     /// A read that precedes the write. If it fails, the operation had no effect.
     Reading(RequestError),
     /// The request that has the operation's effect.
@@ -45,7 +40,7 @@ impl From<RequestError> for Step {
 }
 
 /// Opens clients that use the protocol `P`.
-pub(crate) struct RespConnector<P>(pub(crate) P);
+pub(super) struct RespConnector<P>(pub(super) P);
 
 struct RespClient<P> {
     connection: Connection,
@@ -87,17 +82,12 @@ impl<P: RespMapping> Client for RespClient<P> {
 }
 
 /// Returns the error for a function that the workload does not have, which only a bug can cause.
-pub(crate) fn unknown(f: &Function) -> Step {
+pub(super) fn unknown(f: &Function) -> Step {
     Step::Reading(RequestError::Refused(format!("ERR this workload has no operation {f:?}")))
 }
 
-/// Returns the error for a reply that is impossible for its request.
-pub(crate) fn garbled(reply: &Reply) -> RequestError {
-    RequestError::Garbled(format!("{reply:?}"))
-}
-
 /// Reads one node's own copy of a key: its values, and their version.
-pub(crate) async fn read_replica(
+pub(super) async fn read_replica(
     connection: &mut Connection,
     key: &str,
 ) -> Result<(Vec<Vec<u8>>, String), RequestError> {
@@ -107,7 +97,7 @@ pub(crate) async fn read_replica(
 }
 
 /// Reads a key through a coordinator: the context, and every sibling.
-pub(crate) async fn read_siblings(
+pub(super) async fn read_siblings(
     connection: &mut Connection,
     key: &str,
 ) -> Result<(Vec<u8>, Vec<Vec<u8>>), Step> {
@@ -116,7 +106,7 @@ pub(crate) async fn read_siblings(
 }
 
 /// Parses `[version or context, [value…]]`; an empty list means that the key holds nothing.
-pub(crate) fn versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> {
+pub(super) fn versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> {
     let Reply::Array(parts) = reply else { return None };
     match parts.as_slice() {
         [] => Some((Vec::new(), Vec::new())),
@@ -139,6 +129,6 @@ fn text(reply: &Reply) -> Option<Vec<u8>> {
 }
 
 /// Returns the distinct elements of all siblings, ascending.
-pub(crate) fn union(siblings: &[Vec<u8>]) -> std::collections::BTreeSet<i64> {
+pub(super) fn union(siblings: &[Vec<u8>]) -> std::collections::BTreeSet<i64> {
     siblings.iter().flat_map(|text| elements::decode(text)).collect()
 }

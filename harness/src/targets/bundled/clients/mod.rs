@@ -1,44 +1,58 @@
 //! The clients of the bundled store, one for each datatype.
 
+mod mapping;
 mod objects;
 mod pipeline;
 mod register;
 mod set;
 mod siblings;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function::{self, Acquire, Add, Cas, Delete, Read, ReadReplica, Release, Write};
+use workloads::{ClientOptions, Connector, Datatype, Driver, Operations};
 
-use crate::resp_client::RespConnector;
-use crate::{ClientOptions, Connector, Datatype, Operations};
+use self::mapping::RespConnector;
 
-pub(crate) fn supports(datatype: Datatype, f: &Function) -> bool {
-    match datatype {
-        Datatype::Register if is_pipeline(f) || *f == Cas => true,
-        Datatype::Counter => matches!(f, Read | Add),
-        Datatype::Lock => matches!(f, Acquire | Release) || f.name() == "renew",
-        Datatype::Register | Datatype::Siblings => matches!(f, Read | Write | Delete | ReadReplica),
-        Datatype::Set => matches!(f, Read | Add | ReadReplica),
-        _ => false,
-    }
-}
+/// The driver of the bundled store.
+pub struct StoreDriver;
 
-pub(crate) fn connector(operations: &Operations) -> Arc<dyn Connector> {
-    let options @ ClientOptions { adds, count_siblings, .. } = operations.options;
-    match operations.datatype {
-        Datatype::Set => Arc::new(RespConnector(set::SetProtocol {
-            adds,
-            count_siblings,
-            written: BTreeMap::new(),
-        })),
-        Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
-        _ if operations.functions.iter().any(is_pipeline) => {
-            Arc::new(RespConnector(pipeline::PipelineProtocol { expiry: options.expiry }))
+impl Driver for StoreDriver {
+    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
+        match datatype {
+            Datatype::Register if is_pipeline(f) || *f == Cas => true,
+            Datatype::Counter => matches!(f, Read | Add),
+            Datatype::Lock => matches!(f, Acquire | Release) || f.name() == "renew",
+            Datatype::Register | Datatype::Siblings => {
+                matches!(f, Read | Write | Delete | ReadReplica)
+            }
+            Datatype::Set => matches!(f, Read | Add | ReadReplica),
+            _ => false,
         }
-        Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectProtocol)),
-        _ => Arc::new(RespConnector(register::RegisterProtocol { options, deletes: 0 })),
+    }
+
+    fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
+        let options @ ClientOptions { adds, count_siblings, .. } = operations.options;
+        match operations.datatype {
+            Datatype::Set => Arc::new(RespConnector(set::SetProtocol {
+                adds,
+                count_siblings,
+                written: BTreeMap::new(),
+            })),
+            Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
+            _ if operations.functions.iter().any(is_pipeline) => {
+                Arc::new(RespConnector(pipeline::PipelineProtocol { expiry: options.expiry }))
+            }
+            Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectProtocol)),
+            _ => Arc::new(RespConnector(register::RegisterProtocol { options, deletes: 0 })),
+        }
+    }
+
+    fn is_direct(&self) -> bool {
+        true
     }
 }
 

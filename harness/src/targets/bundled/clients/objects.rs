@@ -9,14 +9,15 @@
 
 use checker::{Function, Value};
 use resp::Reply;
+use workloads::Invocation;
+use workloads::client::Answer;
+use workloads::connection::Connection;
+use workloads::elements::integer;
+use workloads::objects::fields;
+use workloads::request_error::{RequestError, garbled};
 
+use super::mapping::{RespMapping, Step, unknown};
 use super::register::{read, set_if};
-use crate::connection::Connection;
-use crate::elements::integer;
-use crate::generator::Invocation;
-use crate::objects::fields;
-use crate::request_error::RequestError;
-use crate::resp_client::{Answer, RespMapping, Step, garbled, unknown};
 
 #[derive(Clone)]
 pub(super) struct ObjectProtocol;

@@ -2,12 +2,13 @@
 
 use checker::{Function, Pipelines, Value};
 use resp::Reply;
+use workloads::Invocation;
+use workloads::client::Answer;
+use workloads::connection::Connection;
+use workloads::request_error::RequestError;
 
+use super::mapping::{RespMapping, Step, read_replica, unknown};
 use super::register::CENTURY;
-use crate::connection::Connection;
-use crate::generator::Invocation;
-use crate::request_error::RequestError;
-use crate::resp_client::{Answer, RespMapping, Step, read_replica, unknown};
 
 #[derive(Clone)]
 pub(super) struct PipelineProtocol {

@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use checker::{Function, Value};
 use resp::Reply;
+use workloads::client::Answer;
+use workloads::connection::Connection;
+use workloads::elements::integer;
+use workloads::request_error::{RequestError, garbled};
+use workloads::{ClientOptions, Invocation, filler};
 
-use crate::connection::Connection;
-use crate::elements::integer;
-use crate::generator::Invocation;
-use crate::request_error::RequestError;
-use crate::resp_client::{Answer, RespMapping, Step, garbled, read_replica, unknown};
-use crate::{ClientOptions, filler};
+use super::mapping::{RespMapping, Step, read_replica, unknown};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
 pub(super) const CENTURY: &str = "3155760000";

@@ -10,14 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Function, Value};
 use resp::Reply;
+use workloads::client::Answer;
+use workloads::connection::Connection;
+use workloads::request_error::garbled;
+use workloads::{Adds, Invocation, elements};
 
-use crate::connection::Connection;
-use crate::elements;
-use crate::generator::Invocation;
-use crate::resp_client::{
-    Answer, RespMapping, Step, garbled, read_replica, read_siblings, union, unknown,
-};
-use crate::set::Adds;
+use super::mapping::{RespMapping, Step, read_replica, read_siblings, union, unknown};
 
 /// Adds of multiples of this number always read first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;

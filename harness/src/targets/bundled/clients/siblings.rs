@@ -16,13 +16,13 @@ use std::collections::BTreeSet;
 
 use checker::{Function, Value};
 use resp::Reply;
+use workloads::Invocation;
+use workloads::client::Answer;
+use workloads::connection::Connection;
+use workloads::elements::integer;
+use workloads::request_error::garbled;
 
-use crate::connection::Connection;
-use crate::elements::integer;
-use crate::generator::Invocation;
-use crate::resp_client::{
-    Answer, RespMapping, Step, garbled, read_replica, read_siblings, unknown,
-};
+use super::mapping::{RespMapping, Step, read_replica, read_siblings, unknown};
 
 #[derive(Clone)]
 pub(super) struct MvRegisterProtocol;

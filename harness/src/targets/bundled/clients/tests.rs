@@ -1,16 +1,20 @@
 //! Tests how clients record replies that are wrong, late or incomplete, and lost connections.
 
+#[path = "../../../../../workloads/tests/all/fake.rs"]
+mod fake;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use checker::{Function, Value};
 use workloads::{
-    Client, Completion, Connector, Invocation, MvRegisterOptions, Protocol, RegisterOptions,
-    SetOptions, WorkloadSpec,
+    Client, Completion, Connector, Invocation, MvRegisterOptions, RegisterOptions, SetOptions,
+    WorkloadSpec,
 };
 
-use crate::fake::{Act, Fake, say};
+use self::fake::{Act, Fake, say};
+use super::StoreDriver;
 
 /// Long enough that it does not expire on a busy machine.
 const PATIENT: Duration = Duration::from_secs(20);
@@ -30,7 +34,7 @@ fn mv_register() -> WorkloadSpec {
 }
 
 fn bundled_connector(spec: &WorkloadSpec) -> Arc<dyn Connector> {
-    workloads::connector(&*spec.build(), &Protocol::Schism, &[]).unwrap()
+    workloads::connector(&*spec.build(), &StoreDriver, &[]).unwrap()
 }
 
 async fn connect(spec: &WorkloadSpec, address: SocketAddr, timeout: Duration) -> Box<dyn Client> {
@@ -76,6 +80,16 @@ async fn ends(spec: &WorkloadSpec, invocation: &Invocation, reply: &str) -> (Com
 
 fn ok(value: Value) -> Completion {
     Completion::Ok(value, None)
+}
+
+#[test]
+fn the_driver_runs_pipelines_and_no_transactions() {
+    let runs = |json: &str| {
+        let spec: WorkloadSpec = serde_json::from_str(json).expect("a workload");
+        workloads::connector(&*spec.build(), &StoreDriver, &[]).is_ok()
+    };
+    assert!(runs(r#"{"pipeline": {}}"#));
+    assert!(!runs(r#"{"append": {}}"#) && !runs(r#"{"bank": {}}"#));
 }
 
 #[tokio::test]
