@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! WorkloadSpec --build--> Workload --generator(rng)--> Generator --next--> Invocation
-//!                                  --operations------> Driver --> Client --invoke--> Completion
+//!                                  --describe--------> Driver --> Client --invoke--> Completion
 //!                                  --checkers--------> Finding
 //! ```
 //!
@@ -30,7 +30,6 @@
 mod activity;
 pub mod antithesis;
 pub mod bench;
-mod bundled;
 pub mod cas_register;
 mod checker_command;
 pub mod client;
@@ -41,7 +40,8 @@ pub mod elements;
 pub mod etcd;
 #[doc(hidden)]
 pub mod exported;
-mod filler;
+pub mod filler;
+mod final_reads;
 pub mod foreign;
 pub mod generator;
 mod http_connection;
@@ -55,6 +55,7 @@ pub mod objects;
 mod operation_kind;
 pub mod options;
 mod overwriting;
+mod own_operations;
 pub mod pipeline;
 mod process_group;
 pub mod promise;
@@ -62,7 +63,6 @@ pub mod register;
 pub mod registry;
 mod reply_parts;
 pub mod request_error;
-mod resp_client;
 mod resp_stream;
 pub mod set;
 pub mod spec;
@@ -73,6 +73,7 @@ mod with_command;
 pub mod workload;
 mod write_once;
 
+pub use checker::quorum::Level;
 pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
@@ -88,17 +89,18 @@ pub use promise::{Datatype, KeyProperty};
 pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
 pub use registry::WorkloadOptions;
-#[doc(hidden)]
 pub use reply_parts::{ReplyPart, SplitReply};
 pub use request_error::{RequestError, classify};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
 pub use spec::WorkloadSpec;
-pub use store::Level;
+
+pub use final_reads::FinalReads;
+pub use own_operations::{OwnOperations, RunHooks};
 pub use test_template::TestTemplateOptions;
 pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     TransactionProperty, WriteSkewOptions,
 };
 pub use variation::Variation;
-pub use workload::Workload;
+pub use workload::{Workload, WorkloadInfo};

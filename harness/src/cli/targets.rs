@@ -106,7 +106,8 @@ fn support_table() -> String {
     for spec in
         workloads::registry::all().iter().filter_map(workloads::registry::Entry::default_spec)
     {
-        let (workload, label) = (spec.build(), format!("workload `{}`", spec.build().name()));
+        let (workload, label) =
+            (spec.build(), format!("workload `{}`", spec.build().describe().name));
         rows.push(row(label, &|target| {
             workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));

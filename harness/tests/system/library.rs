@@ -11,7 +11,7 @@ use harness::api::{
 };
 use harness::plan::Plan;
 use harness::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use workloads::{BoxFuture, Protocol, RegisterOptions, Workload, WorkloadOptions};
+use workloads::{BoxFuture, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -29,7 +29,7 @@ impl Default for Standalone {
 
 impl Target for Standalone {
     fn describe(&self, _: &[String]) -> TargetInfo {
-        let mut info = TargetInfo::new("standalone", Arc::new(Protocol::Schism));
+        let mut info = TargetInfo::new("standalone", Arc::new(harness::api::StoreDriver));
         info.capabilities = vec![Capability::Digests];
         info
     }

@@ -16,8 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use store::client::Endpoint;
-use store::client::resp::Reply;
+use resp::{Endpoint, Reply};
 use tokio::sync::Mutex;
 use tokio_postgres::Statement;
 
@@ -59,7 +58,7 @@ impl BenchProtocol {
     /// Returns the protocol for a kind of client, or `None` if its server has no keys with values.
     pub fn of(speaks: &Protocol) -> Option<BenchProtocol> {
         Some(match speaks {
-            Protocol::Schism | Protocol::Redis => BenchProtocol::Resp,
+            Protocol::Redis => BenchProtocol::Resp,
             Protocol::RedisWait => BenchProtocol::RespWait,
             Protocol::Etcd => BenchProtocol::Etcd(Reads::Linearizable),
             Protocol::EtcdSerializable => BenchProtocol::Etcd(Reads::Serializable),

@@ -6,8 +6,8 @@ use checker::{Budget, Checker, Function, Property};
 use serde_json::json;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::{
-    ChaCha8Rng, Generator, Protocol, RegisterOptions, Variation, Workload, WorkloadOptions,
-    WorkloadSpec, registry,
+    ChaCha8Rng, Datatype, Generator, Protocol, RegisterOptions, Variation, Workload, WorkloadInfo,
+    WorkloadOptions, WorkloadSpec, registry,
 };
 
 pub(crate) fn parse(yaml: &str) -> Result<WorkloadSpec, String> {
@@ -37,12 +37,9 @@ impl WorkloadOptions for Locks {
 }
 
 impl Workload for Locks {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
-    fn operations(&self) -> Vec<Function> {
-        vec![Function::Acquire, Function::Release]
+    fn describe(&self) -> WorkloadInfo<'_> {
+        let operations = [Function::Acquire, Function::Release];
+        WorkloadInfo::new(Self::NAME, Self::NAME, Datatype::Custom, operations)
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
@@ -60,7 +57,7 @@ fn a_registered_workload_is_parsed_varied_and_described() {
     registry::register::<Locks>();
     assert_eq!(registry::all().iter().filter(|it| it.name() == "locks").count(), 1);
     let mut spec = parse("locks:").unwrap();
-    spec.vary(&mut Variation::new(false, &mut |_, _| 1));
+    spec.vary(&mut Variation::new(&mut |_, _| 1));
     assert_eq!(json!(spec), json!({"locks": {"count": 9, "fair": false}}));
     let error = parse("\nlocks: { count: 1, fair: 3 }").unwrap_err();
     assert!(error.contains("fair: invalid type") && error.contains("line 2"), "{error}");
@@ -87,9 +84,14 @@ fn every_workload_has_a_default_that_some_client_runs() {
     for entry in registry::all() {
         let spec = entry.default_spec().unwrap();
         let workload = spec.build();
-        assert_eq!((workload.name(), workload.keyspace()), (entry.name(), spec.keyspace()));
-        let drivers = [Protocol::Schism, Protocol::Command(Vec::new())];
-        assert!(drivers.iter().any(|it| workloads::connector(&*workload, it, &[]).is_ok()));
+        assert_eq!(
+            (workload.describe().name, workload.describe().keyspace),
+            (entry.name(), spec.keyspace())
+        );
+        // Only the driver of the bundled store runs pipelines.
+        let is_supported =
+            workloads::connector(&*workload, &Protocol::Command(Vec::new()), &[]).is_ok();
+        assert_eq!(is_supported, entry.name() != "pipeline");
     }
 }
 
@@ -137,7 +139,7 @@ fn every_workload_takes_a_checker_command_and_keeps_it_in_plans() {
         assert_eq!(json!(spec), written);
         assert_eq!(spec.validate(), plain.validate());
         assert_eq!(checkers(&spec), [checkers(&plain), vec!["command"]].concat());
-        spec.vary(&mut Variation::new(false, &mut |_, _| 0));
+        spec.vary(&mut Variation::new(&mut |_, _| 0));
         assert_eq!(spec.checker_commands()[0].to_string(), "`./check 1`");
         assert_eq!(schema["properties"][name]["properties"]["check-command"]["type"], "array");
     }

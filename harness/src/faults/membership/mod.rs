@@ -63,7 +63,7 @@ enum Stage {
     Over,
 }
 
-pub(super) struct MembershipChange {
+pub(crate) struct MembershipChange {
     change: Change,
     stage: Stage,
     /// Whether the planned end of the fault has come.

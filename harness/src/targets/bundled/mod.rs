@@ -1,5 +1,6 @@
 //! The bundled store as a target.
 
+pub mod clients;
 pub(crate) mod clock;
 mod config;
 pub mod control;
@@ -53,7 +54,7 @@ pub(crate) struct Bundled;
 #[async_trait]
 impl Target for Bundled {
     fn describe(&self, _: &[String]) -> TargetInfo {
-        let mut info = TargetInfo::new(NAME, Arc::new(Protocol::Schism));
+        let mut info = TargetInfo::new(NAME, Arc::new(clients::StoreDriver));
         info.protocol = Some(Protocol::Schism);
         info.environment = Some(Arc::new(Bundled));
         info.ports = vec![CLIENT_PORT, PEER_PORT];

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use checker::quorum::Level;
 use itertools::Itertools as _;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
-use super::level::{self, Level};
+use super::level;
 
 /// The conditions of all experiments.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -14,6 +15,9 @@ pub struct Setup {
     /// The name of the target. `None`: the bundled store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
+    /// What is known about the target.
+    #[serde(skip)]
+    pub facts: TargetFacts,
     /// Replicas of each key, in all data centres together.
     pub n: u8,
     /// Nodes under faults.
@@ -45,6 +49,22 @@ pub struct Setup {
     /// The keyspaces of all runs.
     #[serde(skip)]
     pub keyspaces: Vec<Keyspace>,
+}
+
+/// The facts about a target on which the model and the advice depend. By default none is known to hold.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub struct TargetFacts {
+    /// Whether the replicas of each key are known. A read then prefers those whose names follow the coordinator's.
+    pub has_known_placement: bool,
+    /// Whether a write waits to share a packet, except on its way to the first W replicas.
+    pub batches_writes: bool,
+    /// Whether nodes notice a fault so soon that the whole of a short one is as good as its later part.
+    pub detects_faults_quickly: bool,
+    /// Whether each keyspace chooses its conflict policy, and strict or sloppy quorums.
+    pub has_policies: bool,
+    /// Whether nodes report when their replicas agree, so that no copies must be read.
+    pub reports_convergence: bool,
 }
 
 /// A data centre with its share of the replicas.
@@ -138,11 +158,17 @@ pub struct Keyspace {
     /// Operations per second.
     pub rate: u32,
     /// The levels of reads and writes, unless both are numbers. `r` and `w` are their sizes in the first data centre.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "serialize_as_text")]
     pub levels: Option<[Level; 2]>,
     /// Whether the target may answer with fewer replicas than were asked for.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_best_effort: bool,
+}
+
+/// `dynamo.json` has numbers of replicas as strings, like the named levels beside them.
+#[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+fn serialize_as_text<S: Serializer>(levels: &Option<[Level; 2]>, to: S) -> Result<S::Ok, S::Error> {
+    levels.map(|pair| pair.map(|it| it.to_string())).serialize(to)
 }
 
 impl Keyspace {
@@ -153,7 +179,7 @@ impl Keyspace {
 
     /// Returns the levels of reads and writes.
     pub fn levels(self) -> [Level; 2] {
-        self.levels.unwrap_or([Level::Count(self.r), Level::Count(self.w)])
+        self.levels.unwrap_or([self.r, self.w].map(|it| Level::Count(it.into())))
     }
 
     /// Returns its name in suites and histories.
