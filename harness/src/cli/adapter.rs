@@ -7,11 +7,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::{Function, Value};
 use clap::{Args, Subcommand};
+use store_cli::Failure;
 use workloads::{
     BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
 };
 
-use super::{Failure, say};
+use super::say;
 use crate::cluster::tasks::block_on;
 
 const EXAMPLES: &str = "\

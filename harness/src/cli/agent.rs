@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::anyhow;
 use clap::Args;
+use store_cli::Failure;
 
-use super::Failure;
 use crate::cluster::hosts::agent;
 
 /// Arguments of `schism agent`

@@ -7,11 +7,12 @@ use checker::Verdict;
 use clap::Args;
 use itertools::chain;
 use results::batch::Run;
+use store_cli::Failure;
 
 use super::execution::{Execution, conclude};
 use super::input::{load_suite, read_plan};
 use super::result::{Reporter, ResultOptions};
-use super::{Failure, default_runs, exit_code, print_error, say, style};
+use super::{default_runs, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::trials::Seeds;
 use crate::trials::bisect::{BuildResult, first_bad};

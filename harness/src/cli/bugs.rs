@@ -1,8 +1,9 @@
 //! `schism bugs`: lists the bugs that can be planted in the store, and the suites that find them.
 
 use clap::Args;
+use store_cli::Failure;
 
-use super::{Failure, say};
+use super::say;
 use crate::plan::suite::Embedded;
 
 /// Arguments of `schism bugs`
@@ -18,19 +19,9 @@ Each bug has an embedded suite of the same name that finds it:
   schism run NAME --control    run it without the bug: valid
 To plant a bug in a suite of your own, write `bug: NAME`.";
 
-/// Fails if a planted bug `is_needed`, and this build has none.
-pub(super) fn check_available(is_needed: bool) -> Result<(), Failure> {
-    if store::Bug::AVAILABLE || !is_needed {
-        return Ok(());
-    }
-    let why =
-        "this build has no planted bugs: use one with the default Cargo feature `planted-bugs`";
-    Err(Failure::usage(anyhow::anyhow!(why)))
-}
-
 /// Prints every bug, or one with its suite.
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
-    check_available(true)?;
+    store_cli::require_planted_bugs(true)?;
     let asked = |bug: &&store::Bug| arguments.bug.is_none_or(|asked| asked == **bug);
     for bug in store::Bug::ALL.iter().filter(asked) {
         say(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;

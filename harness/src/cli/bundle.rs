@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use results::Bundle;
+use store_cli::Failure;
 
 use super::reproduction::{Reproduction, Unpack};
-use super::{Failure, print_error, say};
+use super::{print_error, say};
 
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]

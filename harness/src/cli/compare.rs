@@ -8,11 +8,12 @@ use clap::Args;
 use itertools::Itertools as _;
 use results::batch::{Run, Scope};
 use results::{Style, align_columns, gaps};
+use store_cli::Failure;
 
 use super::execution::{Execution, conclude};
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
-use super::{Failure, exit_code, print_error, say, style};
+use super::{exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::bench::{Benchmark, Options};
 use crate::trials::compare::{

@@ -1,14 +1,15 @@
 //! Writes to standard output and standard error.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anstream::{AutoStream, ColorChoice};
 use anyhow::Context;
 use results::{Style, printable};
+use store_cli::Failure;
 
-use super::failure::Failure;
 use crate::run::progress::status_line;
 
 /// Whether standard output is for JSON alone.

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use clap::Args;
 use sandbox::isolation::{RUN_VARIABLE, container};
-
-use super::Failure;
+use store_cli::Failure;
 
 /// Arguments of `schism contain`
 #[derive(Debug, Args)]

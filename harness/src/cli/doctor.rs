@@ -4,8 +4,9 @@ use std::os::fd::AsRawFd;
 
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
 use sandbox::doctor::{Outcome, Probe, is_healthy, probe};
+use store_cli::{Failure, HARNESS_FAILED};
 
-use super::{Failure, HARNESS_FAILED, say};
+use super::say;
 
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {

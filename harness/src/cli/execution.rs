@@ -6,9 +6,10 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Verdict;
 use clap::Args;
+use store_cli::Failure;
 
 use super::check::JudgeArguments;
-use super::{Failure, exit_code, print_error};
+use super::{exit_code, print_error};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::words::duration_or_seconds;
 use crate::trials::Seeds;

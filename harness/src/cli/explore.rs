@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
+use store_cli::Failure;
 
 use super::execution::Execution;
 use super::input::{load_suite, seed};
-use super::result::WaiveOption;
-use super::result::{Reporter, ResultOptions};
-use super::{Failure, command_name, exit_code, print_error, say, style};
+use super::result::{Reporter, ResultOptions, WaiveOption};
+use super::{command_name, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::NODES_MAX;
 use crate::trials::batch::Shard;
@@ -90,7 +90,7 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 }
 
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    super::bugs::check_available(arguments.bug.is_some())?;
+    store_cli::require_planted_bugs(arguments.bug.is_some())?;
     let (home, _lock, mut state) = match (&arguments.resume, arguments.shard) {
         (Some(base), Some(shard)) => begin_shard(base, shard, arguments, reporter)?,
         (Some(home), None) => {

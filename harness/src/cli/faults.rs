@@ -3,8 +3,9 @@
 use std::sync::LazyLock;
 
 use clap::Args;
+use store_cli::Failure;
 
-use super::{Failure, say, style};
+use super::{say, style};
 use crate::faults::registry::{self, Registered};
 use crate::plan::fault::{Entry, Parameter};
 

@@ -9,8 +9,10 @@ use std::path::Path;
 
 use results::batch::{Report, Run};
 use results::{Annotation, Severity};
+use store_cli::Failure;
 
-use super::{Failure, print_error};
+use super::print_error;
+use crate::cli::failure::failure_text;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::run::progress::status_line;
 use crate::trials::executor::is_child;
@@ -51,7 +53,7 @@ pub(super) fn publish_failure(failure: &Failure) {
         return;
     }
     let mut annotation =
-        Annotation::new(Severity::Error, "schism", &secrets::mask(&failure.to_string()));
+        Annotation::new(Severity::Error, "schism", &secrets::mask(&failure_text(failure)));
     if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
         (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
     }

@@ -8,8 +8,9 @@ use ::compose::survey::{Subject, neighbouring_override};
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, ValueEnum};
 use results::shell_word;
+use store_cli::Failure;
 
-use super::{Failure, compose, print_error, say};
+use super::{compose, print_error, say};
 use crate::targets::registry::built_in;
 use crate::targets::yaml::BuiltIn;
 

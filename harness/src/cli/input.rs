@@ -4,8 +4,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use rand::TryRng;
+use store_cli::Failure;
 
-use super::{Failure, compose};
+use super::compose;
 use crate::plan::Plan;
 use crate::plan::bench::Benchmark;
 use crate::plan::suite::variables::Values;

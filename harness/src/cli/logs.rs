@@ -10,9 +10,10 @@ use checker::{Finding, History};
 use clap::Args;
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
+use store_cli::Failure;
 
+use super::print_error;
 use super::result::Output;
-use super::{Failure, print_error};
 use crate::run::judge::read_history;
 
 const HELP: &str = "\

@@ -6,8 +6,9 @@ use std::{fs, io};
 use anyhow::Context;
 use clap::{Args, Command};
 use clap_complete::Shell;
+use store_cli::Failure;
 
-use super::{Failure, say_verbatim};
+use super::say_verbatim;
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]

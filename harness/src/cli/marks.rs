@@ -6,9 +6,10 @@ use anyhow::{Result, anyhow};
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
+use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use super::{Failure, print_error, say};
+use super::{print_error, say};
 use crate::trials::explore::State;
 use crate::trials::read;
 

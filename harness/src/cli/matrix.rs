@@ -8,11 +8,12 @@ use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
 use results::sweep::Heading;
+use store_cli::Failure;
 
 use super::execution::conclude;
 use super::result::Reporter;
 use super::search::SearchOptions;
-use super::{Failure, print_error, say, style};
+use super::{print_error, say, style};
 use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
 use crate::trials::sweep::{Cell, Grid, Table, Tally};
 

@@ -3,11 +3,8 @@
 //! The exit codes are those of Jepsen: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the
 //! harness failed. If several histories are judged, the worst verdict decides.
 
-mod access;
 mod adapter;
 mod agent;
-mod allocator;
-mod backup;
 mod batch;
 mod bench;
 mod bisect;
@@ -29,20 +26,14 @@ mod help;
 mod init;
 mod input;
 mod invocation;
-mod keyspace;
 mod live;
 mod logs;
 mod manual;
 mod marks;
 mod matrix;
-mod members;
 mod network;
-mod node;
-mod node_config;
-mod output_guard;
 mod profile;
 mod recording;
-mod recover;
 mod replay;
 mod report;
 mod reproduction;
@@ -56,11 +47,10 @@ mod selftest;
 mod serve;
 mod shrink;
 mod snapshot;
-mod store;
+mod store_host;
 mod sweep;
 mod targets;
 mod time_budget;
-mod up;
 mod variables;
 mod withhold;
 mod workloads;
@@ -70,12 +60,13 @@ use std::panic::catch_unwind;
 use clap::error::ErrorKind::{InvalidSubcommand, InvalidValue, UnknownArgument};
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use sandbox::isolation::container;
+use store_cli::{Failure, HARNESS_FAILED, WRONG_USAGE};
 
 use self::console::{print_error, say, say_verbatim, style};
-use self::failure::{Failure, exit_code, without_repeated_causes};
-pub use self::failure::{HARNESS_FAILED, WRONG_USAGE};
+use self::failure::{exit_code, failure_text, without_repeated_causes};
 use self::invocation::{command_line, command_name, default_runs};
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
+use crate::targets::bundled::node_hooks::NodeHooks;
 
 /// Jepsen-style testing: run a cluster under faults and check its history
 #[derive(Debug, Parser)]
@@ -155,9 +146,9 @@ enum Command {
     /// Check this machine's capabilities and suggest fixes
     Doctor,
     /// Run one node of the bundled store
-    Node(node::NodeArguments),
+    Node(store_cli::NodeArguments),
     /// Operate the bundled store: membership, backups, data files
-    Store(store::StoreArguments),
+    Store(store_cli::StoreArguments),
     /// Autoscale a cluster of the bundled store
     Scale(scale::ScaleArguments),
     /// Print a completion script for a shell
@@ -218,12 +209,13 @@ fn run_command_line() -> u8 {
     }
     secrets::take_inherited();
     console::respect_dumb_terminal();
+    store_cli::set_host(&store_host::StoreHost);
     let matches = help::grouped(Arguments::command())
         .after_help(format!("{EXIT_CODES}\nManual: {}", manual::location()))
         .try_get_matches();
     let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
-        Err(error) if access::has_credentials(&error) => {
+        Err(error) if store_cli::has_credentials(&error) => {
             print_error("error: an address is HOST:PORT; log in with --user and --password-file");
             return WRONG_USAGE;
         }
@@ -291,8 +283,8 @@ fn run_command_line() -> u8 {
         Some(Command::Selftest(arguments)) => selftest::selftest(&arguments),
         Some(Command::Matrix(arguments)) => matrix::matrix(&arguments),
         Some(Command::Doctor) => doctor::doctor(),
-        Some(Command::Node(arguments)) => node::node(&arguments),
-        Some(Command::Store(arguments)) => store::store(&arguments),
+        Some(Command::Node(arguments)) => store_cli::run_node::<NodeHooks>(&arguments),
+        Some(Command::Store(arguments)) => store_cli::run_store_command(&arguments),
         Some(Command::Scale(arguments)) => scale::scale(&arguments),
         Some(Command::Completions(arguments)) => {
             manual::completions(&arguments, Arguments::command())
@@ -302,7 +294,7 @@ fn run_command_line() -> u8 {
         Some(Command::Contain(arguments)) => contain::contain(&arguments),
     };
     done.unwrap_or_else(|failure| {
-        print_error(&failure.to_string());
+        print_error(&failure_text(&failure));
         failure.code
     })
 }
@@ -339,9 +331,9 @@ mod tests {
     fn a_cause_is_told_once() {
         let full = || std::io::Error::other("no space");
         let error = anyhow::Error::new(full()).context("write h: no space").context("it stopped");
-        assert_eq!(Failure::harness(error).to_string(), "error: it stopped: write h: no space");
+        assert_eq!(failure_text(&Failure::harness(error)), "error: it stopped: write h: no space");
         let error = anyhow::Error::new(full()).context("failed to write h");
-        assert_eq!(Failure::harness(error).to_string(), "error: failed to write h: no space");
+        assert_eq!(failure_text(&Failure::harness(error)), "error: failed to write h: no space");
     }
 
     #[test]

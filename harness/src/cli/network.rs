@@ -9,8 +9,9 @@ use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools as _;
 use rustix::fs::{OFlags, fcntl_setfl};
 use sandbox::image::Image;
+use store_cli::Failure;
 
-use super::{Failure, print_error};
+use super::print_error;
 use crate::cluster::network::ports;
 use crate::cluster::network_mode::{EnteredNetwork, NetworkMode};
 use crate::plan::Plan;
@@ -25,7 +26,7 @@ const LINES_PER_POLL_MAX: usize = 100_000;
 /// Refuses missing secrets, a network mode or captures for nodes that run on hosts, and a planted bug that this build lacks.
 pub(super) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
-    super::bugs::check_available(suite.bug.is_some())?;
+    store_cli::require_planted_bugs(suite.bug.is_some())?;
     if suite.pcap && !suite.cluster.hosts.is_empty() {
         let why =
             anyhow!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use clap::Args;
 use results::{Bundle, RunDirectory, printable, shell_word};
+use store_cli::Failure;
 use vm::{Ending, Recording, Tools};
 
 use super::check::JudgeArguments;
@@ -13,13 +14,12 @@ use super::input::read_plan;
 use super::invocation::{command_name, runs_option};
 use super::result::Reporter;
 use super::run::{check_run, create_directory, print_header, run_cluster};
-use super::{Failure, network, print_error, without_repeated_causes};
+use super::{network, print_error, without_repeated_causes};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::suite::Suite;
 use crate::run::judge;
-use crate::run::progress::Progress;
-use crate::run::progress::status_line;
+use crate::run::progress::{Progress, status_line};
 use crate::trials::executor::{signal_count, watch_signals};
 
 /// The guest time that a run may take besides its phases.

@@ -7,6 +7,7 @@ use anyhow::anyhow;
 use checker::{Signature, Verdict};
 use clap::Args;
 use results::{RunDirectory, shell_word};
+use store_cli::Failure;
 
 use super::check::JudgeArguments;
 use super::execution::{Execution, conclude};
@@ -16,8 +17,7 @@ use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::run::{create_directory, execute};
 use super::snapshot::{Origin, SnapshotOptions};
-use super::style;
-use super::{Failure, exit_code, network, print_error, say};
+use super::{exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::trials::luck::{BugRate, Passes};

@@ -7,12 +7,13 @@ use checker::{Finding, Verdict};
 use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
+use store_cli::Failure;
 
 use super::check::{JudgeArguments, render};
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::snapshot::{Origin, SnapshotOptions};
-use super::{Failure, default_runs, exit_code, say, style};
+use super::{default_runs, exit_code, say, style};
 use crate::run::judge;
 
 /// Arguments of `schism report`

@@ -11,6 +11,7 @@ use checker::Verdict;
 use clap::Args;
 use results::batch::Status;
 use results::{RunDirectory, RunInfo, shell_word};
+use store_cli::Failure;
 use vm::Ending;
 
 use super::batch::{self, BatchArguments};
@@ -22,16 +23,14 @@ use super::run_options::RunOptions;
 use super::snapshot::{Origin, SnapshotOptions};
 use super::withhold::SealOnDrop;
 use super::{
-    Failure, exit_code, faults, github, network, print_error, recording, say,
-    without_repeated_causes,
+    exit_code, faults, github, network, print_error, recording, say, without_repeated_causes,
 };
 use crate::cluster::network_mode::NetworkMode;
 use crate::cluster::tasks::{block_on, spawn, spawn_blocking};
 use crate::plan::Plan;
 use crate::run::nemesis::control::Session;
-use crate::run::progress::Progress;
 use crate::run::progress::signals::{Interrupted, interrupted};
-use crate::run::progress::status_line;
+use crate::run::progress::{Progress, status_line};
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]

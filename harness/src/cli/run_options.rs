@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use store_cli::Failure;
 
 use super::check::JudgeArguments;
+use super::default_runs;
 use super::input::load_suite_with;
 use super::result::WaiveOption;
 use super::variables::Variables;
-use super::{Failure, default_runs};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::Suite;
 

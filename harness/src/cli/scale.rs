@@ -1,24 +1,14 @@
 //! `schism scale`: watches a cluster of the bundled store, and adds and removes nodes by a policy.
-//!
-//! It is a controller outside the nodes: it asks the members for their load, decides, and does what an
-//! operator would. Nothing depends on it. If it ends, the cluster goes on with the members it has.
-
-mod controller;
-mod journal;
-mod policy_file;
-mod starter;
 
 use std::path::PathBuf;
 
 use clap::Args;
+use store_cli::{AccessArguments, Failure, OutputGuard};
 
-use self::controller::Controller;
-use self::policy_file::PolicyFile;
-use super::access::AccessArguments;
-use super::output_guard::OutputGuard;
 use super::run::until_signal;
-use super::{Failure, say};
+use super::say;
 use crate::run::progress::signals::Interrupted;
+use crate::targets::bundled::scale::{Controller, PolicyFile, is_log};
 
 const POLICY: &str = "\
 The policy is a YAML file (docs/store/scaling.md has every key):
@@ -67,14 +57,16 @@ pub(crate) struct ScaleArguments {
 
 /// Runs the controller until a signal arrives.
 pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
-    let policy = PolicyFile::read(&arguments.policy)?;
+    let policy = PolicyFile::read(&arguments.policy).map_err(Failure::usage)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
     let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
     guard
-        .allow_only("--log", &log, "a log of decisions", || journal::is_log(&log))
+        .allow_only("--log", &log, "a log of decisions", || is_log(&log))
         .map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
-    let mut controller = Controller::new(policy, options, &log, arguments.dry_run)?;
+    let print = |text: &str| say(text).map_err(|failure| failure.error);
+    let mut controller =
+        Controller::new(policy, options, &log, print, arguments.dry_run).map_err(Failure::usage)?;
     let ended = until_signal(async { controller.run().await.map(|never| match never {}) });
     match ended {
         Err(error) if error.is::<Interrupted>() => {

@@ -1,6 +1,8 @@
 //! `schism schema`: prints the JSON schema of suites.
 
-use super::{Failure, say};
+use store_cli::Failure;
+
+use super::say;
 
 /// The end of `schism schema --help`.
 pub(super) const EXAMPLE: &str = "\

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use store_cli::Failure;
 
-use super::Failure;
 use super::execution::Execution;
 use super::result::{Reporter, ResultOptions};
 use crate::cluster::network_mode::NetworkMode;

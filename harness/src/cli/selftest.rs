@@ -6,11 +6,12 @@ use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
 use store::Bug;
+use store_cli::Failure;
 
 use super::execution::conclude;
 use super::result::Reporter;
 use super::search::SearchOptions;
-use super::{Failure, print_error, say, style};
+use super::{print_error, say, style};
 use crate::trials::selftest::{run_trials, table};
 
 const EXAMPLES: &str = "\
@@ -42,7 +43,7 @@ pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
 }
 
 fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    super::bugs::check_available(true)?;
+    store_cli::require_planted_bugs(true)?;
     let begun = Instant::now();
     let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();

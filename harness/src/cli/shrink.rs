@@ -7,12 +7,12 @@ use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
 use results::{Bundle, shell_word};
+use store_cli::{Failure, OutputGuard};
 
 use super::execution::Execution;
-use super::output_guard::OutputGuard;
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
-use super::{Failure, command_name, default_runs, print_error, say};
+use super::{command_name, default_runs, print_error, say};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::words::duration_or_seconds;
 use crate::trials;

@@ -13,11 +13,11 @@ use results::Style;
 use results::batch::Run;
 use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
+use store_cli::Failure;
 
 use super::execution::{Execution, conclude};
-use super::result::WaiveOption;
-use super::result::{Reporter, ResultOptions};
-use super::{Failure, command_line, print_error, say, style};
+use super::result::{Reporter, ResultOptions, WaiveOption};
+use super::{command_line, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;

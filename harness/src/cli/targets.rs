@@ -2,8 +2,9 @@
 
 use itertools::Itertools as _;
 use sandbox::clock::find_program;
+use store_cli::Failure;
 
-use super::{Failure, say};
+use super::say;
 use crate::faults;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;

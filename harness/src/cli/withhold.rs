@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use clap::Args;
 use results::artifact;
+use store_cli::Failure;
 
-use super::{Failure, print_error};
+use super::print_error;
 
 /// Arguments of `schism withhold`
 #[derive(Debug, Args)]

@@ -4,9 +4,10 @@ use anyhow::anyhow;
 use clap::Args;
 use itertools::Itertools as _;
 use schemars::generate::SchemaSettings;
+use store_cli::Failure;
 use workloads::registry::{self, Entry};
 
-use super::{Failure, say, style};
+use super::{say, style};
 
 /// Arguments of `schism workloads`
 #[derive(Debug, Args)]

@@ -13,15 +13,17 @@ use store::client::{ConnectOptions, Endpoint};
 use store::config::PasswordHash;
 use store::net::Address;
 
-use super::{Failure, say};
+use crate::Failure;
+use crate::host::host;
 
 /// The environment variable with the password. There is no such option, because other users can read arguments.
-pub(super) const PASSWORD_VARIABLE: &str = "SCHISM_PASSWORD";
+pub const PASSWORD_VARIABLE: &str = "SCHISM_PASSWORD";
 /// Well below the size limit of a request before the login.
 const PASSWORD_BYTES_MAX: usize = 1024;
 
 #[derive(Debug, Default, PartialEq, Args)]
-pub(super) struct AccessArguments {
+#[expect(missing_docs, reason = "clap would show a doc comment in the help of commands")]
+pub struct AccessArguments {
     /// Connect with TLS, and trust the CAs in this PEM file
     #[arg(long, value_name = "FILE")]
     tls_ca: Option<PathBuf>,
@@ -35,12 +37,12 @@ pub(super) struct AccessArguments {
 
 impl AccessArguments {
     /// Returns the files that the options name.
-    pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
         self.tls_ca.iter().chain(&self.password_file)
     }
 
     /// Reads the CAs and the password.
-    pub(super) fn options(&self) -> Result<ConnectOptions> {
+    pub fn options(&self) -> Result<ConnectOptions> {
         let mut options = ConnectOptions::default();
         if let Some(ca) = &self.tls_ca {
             options = options.with_tls(ca)?;
@@ -63,44 +65,44 @@ impl AccessArguments {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct ServerArguments {
+pub(crate) struct ServerArguments {
     /// Client address of any live member, as HOST:PORT
     #[arg(value_name = "ADDRESS")]
     address: Address,
     #[command(flatten)]
-    pub(super) access: AccessArguments,
+    pub(crate) access: AccessArguments,
 }
 
 impl ServerArguments {
-    pub(super) fn endpoint(&self) -> Result<Endpoint> {
+    pub(crate) fn endpoint(&self) -> Result<Endpoint> {
         Ok(self.access.options()?.endpoint(self.address.clone()))
     }
 }
 
 /// Whether `error` would quote an address such as `redis://user:password@host`.
-pub(super) fn has_credentials(error: &clap::Error) -> bool {
+pub fn has_credentials(error: &clap::Error) -> bool {
     let has = |kind, part| error.get(kind).is_some_and(|it| it.to_string().contains(part));
     has(ContextKind::InvalidArg, "ADDRESS") && has(ContextKind::InvalidValue, "@")
 }
 
 /// Arguments of `schism store hash-password`
 #[derive(Debug, Args)]
-pub(super) struct HashArguments {
+pub(crate) struct HashArguments {
     /// Iterations of PBKDF2; more of them slow down guessing, and the first login after a node starts
     #[arg(long, value_name = "COUNT", default_value = "600000")]
     iterations: NonZeroU32,
 }
 
 /// Prints the hash of the first line of standard input.
-pub(super) fn hash_password(arguments: &HashArguments) -> Result<u8, Failure> {
+pub(crate) fn hash_password(arguments: &HashArguments) -> Result<u8, Failure> {
     if io::stdin().is_terminal() {
         let why = "a terminal would show the password: redirect standard input from a file or pipe";
         return Err(Failure::usage(anyhow!(why)));
     }
     let password = read_password(&mut io::stdin()).map_err(Failure::usage)?;
-    say(&PasswordHash::new(&password, arguments.iterations)
-        .map_err(Failure::harness)?
-        .to_string())?;
+    host().print(
+        &PasswordHash::new(&password, arguments.iterations).map_err(Failure::harness)?.to_string(),
+    )?;
     Ok(0)
 }
 

@@ -9,12 +9,12 @@ use store::client::resp::Reply;
 use store::cluster::keyspaces::Keyspaces;
 use store::cluster::topology::DEFAULT_KEYSPACE;
 
-use super::Failure;
-use super::access::ServerArguments;
-use super::members::{Wait, ask, request_change, run};
+use crate::Failure;
+use crate::access::ServerArguments;
+use crate::members::{Wait, ask, request_change, run};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum KeyspaceCommand {
+pub(crate) enum KeyspaceCommand {
     /// Print the keyspaces of the cluster as lines of a configuration file
     List {
         #[command(flatten)]
@@ -47,7 +47,7 @@ pub(super) enum KeyspaceCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Target {
+pub(crate) struct Target {
     #[command(flatten)]
     server: ServerArguments,
     /// Name of the keyspace: the part of its keys before the first colon, or `default`
@@ -58,7 +58,7 @@ pub(super) struct Target {
 
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) struct Settings {
+pub(crate) struct Settings {
     /// Conflict resolution policy
     #[arg(long, value_parser = ["register", "siblings", "lww", "consensus"])]
     policy: Option<String>,
@@ -95,7 +95,7 @@ impl Settings {
 }
 
 /// Runs the subcommand.
-pub(super) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
+pub(crate) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
     run(async {
         let (verb, target, last) = match command {
             KeyspaceCommand::List { server } => {

@@ -10,11 +10,10 @@ use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
-use workloads::connection::Connection;
 
-use super::access::ServerArguments;
-use super::{Failure, say};
-use crate::cluster::tasks::block_on;
+use crate::Failure;
+use crate::access::ServerArguments;
+use crate::host::host;
 
 /// Timeout for the answer to a change. The members must agree, and may first have to read a whole keyspace.
 const DECISION: Duration = Duration::from_mins(5);
@@ -29,14 +28,14 @@ const LOOK: Duration = Duration::from_millis(100);
 
 /// Arguments of `schism store members`
 #[derive(Debug, Args)]
-pub(super) struct MembersArguments {
+pub(crate) struct MembersArguments {
     #[command(flatten)]
     server: ServerArguments,
 }
 
 /// Arguments of `schism store leave`
 #[derive(Debug, Args)]
-pub(super) struct LeaveArguments {
+pub(crate) struct LeaveArguments {
     #[command(flatten)]
     server: ServerArguments,
     /// Name of the node to decommission; ADDRESS should be that of another member
@@ -48,7 +47,7 @@ pub(super) struct LeaveArguments {
 
 /// Arguments of `schism store remove`
 #[derive(Debug, Args)]
-pub(super) struct RemoveArguments {
+pub(crate) struct RemoveArguments {
     #[command(flatten)]
     server: ServerArguments,
     /// Name of the dead member
@@ -63,7 +62,7 @@ pub(super) struct RemoveArguments {
 
 /// Arguments of `schism store weight`
 #[derive(Debug, Args)]
-pub(super) struct WeightArguments {
+pub(crate) struct WeightArguments {
     #[command(flatten)]
     server: ServerArguments,
     /// Name of the member
@@ -78,7 +77,7 @@ pub(super) struct WeightArguments {
 
 /// Arguments of `schism store cancel`
 #[derive(Debug, Args)]
-pub(super) struct CancelArguments {
+pub(crate) struct CancelArguments {
     #[command(flatten)]
     server: ServerArguments,
     #[command(flatten)]
@@ -86,50 +85,50 @@ pub(super) struct CancelArguments {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Wait {
+pub(crate) struct Wait {
     /// Return once the change has started, without waiting for it to complete
     #[arg(long)]
-    pub(super) no_wait: bool,
+    pub(crate) no_wait: bool,
 }
 
 /// Prints the members of the cluster, and what the asked one believes of them.
-pub(super) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
+pub(crate) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
     run(async {
         let server = &arguments.server.endpoint()?;
         let rows = ask(server, &["KV.MEMBERS"]).await?;
         let map = map(server).await?;
-        Ok(table(&rows)? + &state(&map) + &awaited(&rows))
+        Ok(host().align_columns(&table(&rows)?) + &state(&map) + &awaited(&rows))
     })
 }
 
 /// Takes out a member that works.
-pub(super) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
+pub(crate) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
     change(&arguments.server, &["LEAVE", &arguments.node], &arguments.wait)
 }
 
 /// Takes out a dead member.
-pub(super) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
+pub(crate) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
     let mut request = vec!["REMOVE", &arguments.node];
     request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
     change(&arguments.server, &request, &arguments.wait)
 }
 
 /// Changes the weight of a member.
-pub(super) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
+pub(crate) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
     let weight = arguments.weight.to_string();
     change(&arguments.server, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
 }
 
 /// Undoes the change that is under way.
-pub(super) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
+pub(crate) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
     change(&arguments.server, &["CANCEL"], &arguments.wait)
 }
 
-pub(super) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
+pub(crate) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::harness(anyhow!(error)))?;
-    let text = block_on(&runtime, work).map_err(Failure::harness)?;
-    say(&text)?;
+    let text = runtime.block_on(work).map_err(Failure::harness)?;
+    host().print(&text)?;
     Ok(0)
 }
 
@@ -138,7 +137,7 @@ fn change(server: &ServerArguments, request: &[&str], wait: &Wait) -> Result<u8,
 }
 
 /// Sends `KV.CHANGE`, and returns the text to print at the end.
-pub(super) async fn request_change(
+pub(crate) async fn request_change(
     server: &Endpoint,
     request: &[&str],
     wait: &Wait,
@@ -211,22 +210,13 @@ async fn has_settled(server: &Endpoint) -> Result<bool> {
     Ok(is_zero("catching_up") && is_zero("misplaced_records"))
 }
 
-pub(super) async fn info(server: &Endpoint) -> Result<String> {
+pub(crate) async fn info(server: &Endpoint) -> Result<String> {
     Ok(text(&ask(server, &["INFO"]).await?))
 }
 
-pub(super) async fn ask(server: &Endpoint, request: &[&str]) -> Result<Reply> {
-    let connection =
-        Connection::open_to(server, if request[0] == "KV.CHANGE" { DECISION } else { ANSWER })
-            .await;
-    let mut connection = connection.with_context(|| format!("failed to reach {server}"))?;
-    match connection.request(request).await {
-        Ok(reply) => Ok(reply),
-        Err(trouble) => {
-            let why = trouble.to_string();
-            Err(anyhow!("{server}: {}", why.strip_prefix("ERR ").unwrap_or(&why)))
-        }
-    }
+pub(crate) async fn ask(server: &Endpoint, request: &[&str]) -> Result<Reply> {
+    let timeout = if request[0] == "KV.CHANGE" { DECISION } else { ANSWER };
+    host().request(server, request, timeout).await
 }
 
 async fn map(server: &Endpoint) -> Result<ClusterMap> {
@@ -292,7 +282,7 @@ fn text(reply: &Reply) -> String {
     }
 }
 
-fn table(rows: &Reply) -> Result<String> {
+fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
     let Reply::Array(rows) = rows else { bail!("KV.MEMBERS did not return a list") };
     let names = ["node", "clients", "nodes", "site", "weight", "keys", "health", "marked down by"];
     let mut lines = vec![names.map(str::to_owned).to_vec()];
@@ -319,7 +309,7 @@ fn table(rows: &Reply) -> Result<String> {
     if lines[1..].iter().all(|line| line[site].is_empty()) {
         lines[0][site].clear();
     }
-    Ok(results::align_columns("", &lines, 0..0))
+    Ok(lines)
 }
 
 /// The data centre and the rack of a member: `east/r1`.
@@ -350,7 +340,10 @@ mod tests {
             vec![bulk("node", "n1"), bulk("share", "0.25"), bulk("health", "down"), suspected]
         };
         let flat = pairs().into_iter().flat_map(|(name, value)| [name, value]).collect();
-        let shown = |row| table(&Reply::Array(vec![row])).expect("a table");
+        let shown = |row| {
+            let lines = table(&Reply::Array(vec![row])).expect("a table");
+            lines.iter().map(|cells| cells.join(" ") + "\n").collect::<String>()
+        };
         let table = shown(Reply::Map(pairs()));
         assert_eq!(table, shown(Reply::Array(flat)));
         let row = table.lines().nth(1).expect("one member");

@@ -6,11 +6,11 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use serde_json::json;
 
-use super::Failure;
+use crate::Failure;
 
 /// Says which node reads a shared file.
 #[derive(Debug, Default, Args)]
-pub(super) struct NodeIdentity {
+pub(crate) struct NodeIdentity {
     /// Name of this node, in place of the file's `node`
     #[arg(long, value_name = "NAME", requires = "config")]
     name: Option<String>,
@@ -20,7 +20,7 @@ pub(super) struct NodeIdentity {
 }
 
 impl NodeIdentity {
-    pub(super) fn read_config(&self, path: &Path) -> Result<store::Config, Failure> {
+    pub(crate) fn read_config(&self, path: &Path) -> Result<store::Config, Failure> {
         let text = decoding::read_text(path)
             .with_context(|| format!("failed to read {}", path.display()))
             .map_err(Failure::usage)?;

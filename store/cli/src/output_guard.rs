@@ -10,17 +10,18 @@ use anyhow::{Result, bail, ensure};
 
 /// Knows the files that a command reads.
 #[derive(Default)]
-pub(super) struct OutputGuard {
+pub struct OutputGuard {
     inputs: Vec<PathBuf>,
 }
 
 impl OutputGuard {
-    pub(super) fn new(inputs: impl IntoIterator<Item = impl AsRef<Path>>) -> OutputGuard {
+    /// Returns a guard for a command that reads `inputs`.
+    pub fn new(inputs: impl IntoIterator<Item = impl AsRef<Path>>) -> OutputGuard {
         OutputGuard { inputs: inputs.into_iter().map(|it| it.as_ref().to_owned()).collect() }
     }
 
     /// Refuses `output` if it is an input. This suffices for appending, and after the user has asked to replace it.
-    pub(super) fn spare_inputs(&self, option: &str, output: &Path) -> Result<()> {
+    pub fn spare_inputs(&self, option: &str, output: &Path) -> Result<()> {
         let Some(identity) = file_identity(output) else { return Ok(()) };
         if let Some(input) = self.inputs.iter().find(|it| file_identity(it) == Some(identity)) {
             bail!(
@@ -32,7 +33,7 @@ impl OutputGuard {
     }
 
     /// Refuses `output` if it is an input, or a file with contents for which `is_kind` is false. `kind` is a noun phrase.
-    pub(super) fn allow_only(
+    pub fn allow_only(
         &self,
         option: &str,
         output: &Path,

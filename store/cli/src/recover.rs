@@ -7,14 +7,14 @@ use clap::Args;
 use itertools::Itertools;
 use store::node::{Recovery, recover_directory};
 
-use super::backup::count_keys;
-use super::node_config::NodeIdentity;
-use super::{Failure, members};
+use crate::backup::count_keys;
+use crate::node_config::NodeIdentity;
+use crate::{Failure, members};
 
 /// Arguments of `schism store recover`
 #[derive(Debug, Args)]
 #[command(after_help = STEPS)]
-pub(super) struct RecoverArguments {
+pub(crate) struct RecoverArguments {
     /// Configuration of the stopped node
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
@@ -35,7 +35,7 @@ has records which do not match its keyspaces. Such records are converted, or mov
 a file if they would lose siblings or an expiry time.";
 
 /// Runs the command.
-pub(super) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
+pub(crate) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
     let config = arguments.identity.read_config(&arguments.config)?;
     members::run(async {
         let effect = describe(&recover_directory(&config, arguments.accept_loss).await?);

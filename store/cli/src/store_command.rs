@@ -8,11 +8,11 @@ use clap::{Args, Subcommand};
 use store::storage::lsm::vfs::SystemDisk;
 use store::storage::lsm::{Inspection, Progress, Start, inspect, verify};
 
-use super::members::{
-    CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
+use crate::host::host;
+use crate::members::{
+    self, CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
 };
-use super::{Failure, HARNESS_FAILED, say};
-use super::{access, keyspace, members, recover, up};
+use crate::{Failure, HARNESS_FAILED, access, keyspace, recover, up};
 
 /// Exit code if damage was found.
 const DAMAGED: u8 = 1;
@@ -20,7 +20,7 @@ const DAMAGED: u8 = 1;
 /// Arguments of `schism store`
 #[derive(Debug, Args)]
 #[command(after_help = WHERE)]
-pub(crate) struct StoreArguments {
+pub struct StoreArguments {
     #[command(subcommand)]
     command: StoreCommand,
 }
@@ -52,7 +52,7 @@ enum StoreCommand {
     #[command(after_help = VERIFY)]
     Verify(DirectoryArguments),
     #[command(flatten)]
-    Data(super::backup::BackupCommand),
+    Data(crate::backup::BackupCommand),
     /// List the members with their weights, health and the peers that mark them down
     Members(MembersArguments),
     /// Decommission a live node: its keys move to the others, then it exits
@@ -99,12 +99,12 @@ struct DirectoryArguments {
 }
 
 /// Runs the subcommand.
-pub(crate) fn store(arguments: &StoreArguments) -> Result<u8, Failure> {
+pub fn run_store_command(arguments: &StoreArguments) -> Result<u8, Failure> {
     match &arguments.command {
         StoreCommand::Up(arguments) => up::up(arguments),
         StoreCommand::Inspect(arguments) => look(arguments),
         StoreCommand::Verify(arguments) => read_all(arguments),
-        StoreCommand::Data(command) => super::backup::run(command),
+        StoreCommand::Data(command) => crate::backup::run(command),
         StoreCommand::Members(arguments) => members::members(arguments),
         StoreCommand::Leave(arguments) => members::leave(arguments),
         StoreCommand::Remove(arguments) => members::remove(arguments),
@@ -124,9 +124,9 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     // These files belong to the node, so the engine reports them as unknown.
     let known = [store::cluster::identity::FILE_NAME, store::node::SEAL_FILE];
     seen.strangers.retain(|name| !known.contains(&name.as_str()));
-    say(&seen.to_string())?;
+    host().print(&seen.to_string())?;
     if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
-        say(
+        host().print(
             "A node repairs this corruption from the other replicas when it finds it, or at `KV.REPAIR`.\n\
              If there are none, `schism store salvage` recovers what is readable.\n",
         )?;
@@ -137,7 +137,7 @@ fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
 
 fn read_all(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     require_directory(arguments)?;
-    let bar = super::backup::progress_bar("verifying", 0);
+    let bar = crate::backup::progress_bar("verifying", 0);
     let mut draw = |progress: Progress| {
         bar.set_length(progress.bytes);
         bar.set_position(progress.bytes_done);
@@ -146,7 +146,7 @@ fn read_all(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     drop(bar);
     let seen = seen.map_err(|error| failed(&error))?;
     require_engine(&seen.inspection)?;
-    say(&seen.to_string())?;
+    host().print(&seen.to_string())?;
     Ok(match (seen.is_sound(), seen.is_damaged()) {
         (true, _) => 0,
         (_, true) => DAMAGED,

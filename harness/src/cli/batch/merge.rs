@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
+use store_cli::Failure;
 
 use crate::cli::result::{ResultOptions, conclusion_code};
 use crate::cli::withhold::protect_results;
-use crate::cli::{
-    Failure, command_name, default_runs, github, print_error, without_repeated_causes,
-};
+use crate::cli::{command_name, default_runs, github, print_error, without_repeated_causes};
 use crate::trials::batch::{Record, claim, records};
 use crate::trials::explore::Parts;
 use crate::trials::home;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::Args;
 use results::batch::Run;
+use store_cli::Failure;
 
 pub(super) use self::merge::{MergeArguments, merge};
 use super::execution::Execution;
@@ -16,7 +17,8 @@ use super::input::seed;
 use super::result::{Output, Reporter};
 use super::run_options::RunOptions;
 use super::snapshot::SnapshotDirectory;
-use super::{Failure, command_name, github, network, print_error};
+use super::{command_name, github, network, print_error};
+use crate::cli::failure::failure_text;
 use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
 use crate::trials::{Seeds, home};
 
@@ -171,7 +173,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
     }
     let last = failures.pop();
     for failure in &failures {
-        print_error(&failure.to_string());
+        print_error(&failure_text(failure));
         github::publish_failure(failure);
     }
     last.map_or(Ok(members), Err)

@@ -11,11 +11,12 @@ use itertools::Itertools as _;
 use results::batch::Run;
 use results::bench::{Gate, Step};
 use results::{RunInfo, Style};
+use store_cli::Failure;
 
 use super::{BenchArguments, NO_THRESHOLDS, Prepared, case, interruption, machine};
 use crate::cli::execution::Execution;
 use crate::cli::result::{Reporter, ResultOptions, refuse_known_gaps};
-use crate::cli::{Arguments, Failure, exit_code, print_error, say, style};
+use crate::cli::{Arguments, exit_code, print_error, say, style};
 use crate::plan::bench::{Benchmark, Pace};
 use crate::trials::Seeds;
 use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};

@@ -14,15 +14,14 @@ use procfs::Current as _;
 use results::batch::Run;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunInfo, Style};
-use store::net::Address;
+use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use super::access::AccessArguments;
 use super::input::{seed, suite_text};
 use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
 use super::run::until_signal;
-use super::{Failure, command_line, exit_code, network, print_error, say, style};
+use super::{command_line, exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Options, Threshold};

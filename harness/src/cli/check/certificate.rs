@@ -8,9 +8,9 @@ use anyhow::{Context, Result, ensure};
 use checker::certificate::{self, Certificate, Claim, Kind, OfKey};
 use checker::model::FailedCas;
 use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undecided, Verdict};
+use store_cli::OutputGuard;
 
 use super::selection::{Selected, is_about};
-use crate::cli::output_guard::OutputGuard;
 use crate::cli::print_error;
 use crate::cli::reproduction::Reproduction;
 

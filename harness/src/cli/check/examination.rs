@@ -9,6 +9,7 @@ use checker::{Finding, Format, Function, History, Property, Reason, Ruling, Term
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
 use results::printable::one_line;
+use store_cli::{Failure, OutputGuard};
 
 use super::arguments::CheckArguments;
 use super::history_result::HistoryResult;
@@ -16,9 +17,8 @@ use super::reading::{self, Reading};
 use super::selection::{self, Selected};
 use super::source::Source;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
-use crate::cli::output_guard::OutputGuard;
+use crate::cli::print_error;
 use crate::cli::reproduction::Reproduction;
-use crate::cli::{Failure, print_error};
 
 /// The name of the finding with the gaps of a history's files.
 const INPUT: &str = "input";

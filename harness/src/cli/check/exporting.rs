@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use checker::{History, write_subhistory};
-
-use crate::cli::output_guard::OutputGuard;
+use store_cli::OutputGuard;
 
 /// Largest length of a file name derived from a key, in bytes.
 const NAME_BYTES: usize = 100;

@@ -19,6 +19,7 @@ use checker::{Finding, History, HistoryError, Verdict};
 use clap::Args;
 use results::printable::one_line;
 use results::{RunDirectory, RunInfo};
+use store_cli::{Failure, WRONG_USAGE};
 
 pub(crate) use self::arguments::CheckArguments;
 use self::history_result::HistoryResult;
@@ -26,7 +27,8 @@ use self::selection::Selected;
 use self::source::Source;
 use super::result::Reporter;
 use super::snapshot::Origin;
-use super::{Failure, WRONG_USAGE, exit_code, print_error, say, style};
+use super::{exit_code, print_error, say, style};
+use crate::cli::failure::failure_text;
 use crate::cli::time_budget::TimeBudget;
 use crate::plan::Plan;
 use crate::plan::words::duration_or_seconds;
@@ -139,7 +141,7 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
 
 /// Prints `failure`, and returns the result for a history that was not judged because of it.
 fn unread<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
-    let told = failure.to_string();
+    let told = failure_text(failure);
     // The error for a history quotes it, while that for a plan has several lines of its own.
     if failure.error.is::<HistoryError>() {
         print_error(&one_line(&told, MESSAGE_CHARS));

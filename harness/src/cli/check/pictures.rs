@@ -6,8 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use checker::{Finding, History};
 use itertools::Itertools as _;
-
-use crate::cli::output_guard::OutputGuard;
+use store_cli::OutputGuard;
 
 /// Draws the counterexamples into `directory`, numbered from the earliest. Returns the number of files.
 pub(super) fn draw(

@@ -8,9 +8,9 @@ use anyhow::{Result, anyhow, bail};
 use checker::{Finding, History, Level, Property, Terms, Verdict};
 use itertools::Itertools as _;
 use results::printable::one_line;
+use store_cli::Failure;
 
 use super::arguments::{CheckArguments, ONLY_BANKS};
-use crate::cli::Failure;
 use crate::cli::reproduction::Reproduction;
 
 /// The checks of a keyspace on which the verdicts of all its properties depend.

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail, ensure};
 use results::RunDirectory;
+use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::cli::Failure;
 use crate::cli::reproduction::{Reproduction, Unpack};
 
 /// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.

@@ -4,11 +4,12 @@ use std::time::Instant;
 
 use checker::Verdict;
 use results::batch::{Run, Scope};
+use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::cli::execution::conclude;
 use crate::cli::result::Reporter;
-use crate::cli::{Failure, command_name, exit_code, print_error, say, style};
+use crate::cli::{command_name, exit_code, print_error, say, style};
 use crate::plan::Plan;
 use crate::plan::fault::{CrashKind, FaultSpec};
 use crate::plan::suite::Suite;

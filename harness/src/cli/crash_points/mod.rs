@@ -10,13 +10,14 @@ use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use crash::{Commands, Fault, Options, SubjectSpec};
 use sandbox::disk::recording::Model;
+use store_cli::Failure;
 
 pub(super) use self::recorded::{enter_sandbox, failure, worker};
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions, WaiveOption};
 use super::snapshot::{Form, Origin, SnapshotOptions};
-use super::{Failure, command_name, print_error};
+use super::{command_name, print_error};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};

@@ -3,10 +3,11 @@
 use anyhow::Result;
 use checker::Verdict;
 use crash::{Monitor, Options, Search, SubjectSpec, UsageError};
+use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::cli::result::Reporter;
-use crate::cli::{Failure, command_line, exit_code, network, print_error, say, style};
+use crate::cli::{command_line, exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::run::progress::status_line;

@@ -5,9 +5,9 @@ use std::os::unix::net::UnixStream;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
+use store_cli::Failure;
 
 use super::sockets::{SocketDirectory, parse_name};
-use crate::cli::Failure;
 use crate::run::nemesis::control::{
     Answer, Attachment, CallError, PROTOCOL_VERSION, Reply, Request,
 };

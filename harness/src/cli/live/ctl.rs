@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use clap::Args;
 use serde_json::json;
+use store_cli::Failure;
 
 use super::client::{Client, ClusterOption};
 use super::steps;
 use crate::cli::console::print_data;
 use crate::cli::result::Output;
-use crate::cli::{Failure, without_repeated_causes};
+use crate::cli::without_repeated_causes;
 use crate::plan::words::duration_or_seconds;
 use crate::run::nemesis::control::{Answer, Request, StepRequest};
 use crate::run::progress::status_line;

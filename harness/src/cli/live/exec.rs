@@ -10,10 +10,10 @@ use clap::Args;
 use itertools::Itertools as _;
 use sandbox::clock::find_program;
 use sandbox::isolation::attach;
+use store_cli::Failure;
 
 use super::client::{CLUSTER_VARIABLE, Client, ClusterOption};
 use super::sockets::DIRECTORY_VARIABLE;
-use crate::cli::Failure;
 use crate::run::nemesis::control::{Attachment, Request};
 
 /// Arguments of `schism exec`

@@ -17,18 +17,20 @@ use itertools::Itertools as _;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
 use sandbox::isolation::attach::{Background, NetworkAccess};
+use store_cli::{Failure, HARNESS_FAILED};
 
 use super::client::Client;
 use super::exec::{command_or_shell, run_attached};
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
 use crate::cli::check::JudgeArguments;
+use crate::cli::failure::failure_text;
 use crate::cli::input::seed;
 use crate::cli::invocation::{command_line_with, quote, runs_option};
 use crate::cli::result::{Output, Reporter, ResultOptions, WaiveOption};
 use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
 use crate::cli::variables::Variables;
-use crate::cli::{Failure, HARNESS_FAILED, command_name, exit_code, network, print_error};
+use crate::cli::{command_name, exit_code, network, print_error};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::fault::Tag;
@@ -194,7 +196,7 @@ impl Launch<'_> {
         }
         let exit_code = result.as_ref().map_or(HARNESS_FAILED, |it| it.code);
         if let (Ok(_), Err(failure)) = (client.send(&Request::Finish { exit_code }), result) {
-            print_error(&failure.to_string());
+            print_error(&failure_text(&failure));
         }
     }
 

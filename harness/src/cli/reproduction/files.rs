@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use results::Bundle;
 use results::artifact::Screen;
+use store_cli::Failure;
 use vm::Recording;
 
 use super::{Kind, Reproduction, missing_state};
-use crate::cli::Failure;
 
 impl Reproduction {
     /// Returns the name of its bundle: `SUITE-SEED`, and for a crash state `SUITE-SEED-cause-N`.

@@ -14,11 +14,12 @@ use anyhow::{Context, anyhow};
 use crash::{SavedState, SubjectSpec};
 use results::artifact::complete_copy;
 use results::{Bundle, RunDirectory, shell_word};
+use store_cli::Failure;
 use tempfile::TempDir;
 
 pub(super) use self::open::Unpack;
+use super::command_name;
 use super::input::read_plan;
-use super::{Failure, command_name};
 use crate::plan::Plan;
 
 pub(super) struct Reproduction {

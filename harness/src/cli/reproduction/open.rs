@@ -6,11 +6,12 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use crash::{SavedState, SubjectSpec};
 use results::{Bundle, RunDirectory};
+use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
 
 use super::{Kind, Reproduction};
-use crate::cli::{Failure, print_error};
+use crate::cli::print_error;
 use crate::trials::crash_points::server::NETWORK_MODE;
 
 /// Where an archive is unpacked.

@@ -2,10 +2,11 @@
 
 use checker::{Budget, Checker, Finding, History, Verdict};
 use results::{Bundle, RunDirectory};
+use store_cli::Failure;
 use workloads::CheckerCommand;
 
 use super::{Kind, Reproduction};
-use crate::cli::{Failure, print_error};
+use crate::cli::print_error;
 use crate::migration::crash_state;
 use crate::plan::Plan;
 use crate::run::judge;

@@ -3,12 +3,13 @@
 use anyhow::anyhow;
 use checker::{Finding, Reason, Verdict};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
+use store_cli::Failure;
 
 use super::{Kind, Reproduction, missing_state, parse_saved};
 use crate::cli::crash_points::{enter_sandbox, failure};
 use crate::cli::replay::{ReplayArguments, replay_plan};
 use crate::cli::result::Reporter;
-use crate::cli::{Failure, exit_code, print_error, recording, say, style};
+use crate::cli::{exit_code, print_error, recording, say, style};
 use crate::trials::executor::Executor;
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use store_cli::Failure;
 
 use super::{Output, Reporter};
 use crate::cli::withhold::protect_results;
-use crate::cli::{Failure, default_runs, github};
+use crate::cli::{default_runs, github};
 use crate::trials::executor::is_child;
 
 const HEADING: &str = "Result";

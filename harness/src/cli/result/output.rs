@@ -5,9 +5,10 @@ use std::path::Path;
 use clap::ValueEnum;
 use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
+use store_cli::{Failure, HARNESS_FAILED};
 
 use crate::cli::console::print_data;
-use crate::cli::{Failure, HARNESS_FAILED, exit_code, say, style};
+use crate::cli::{exit_code, say, style};
 use crate::trials::batch::{Batch, Event, Record, Selection};
 
 /// The version of the events of `--output ndjson`.

@@ -9,13 +9,14 @@ use jiff::Timestamp;
 use results::RunDirectory;
 use results::batch::{Report, Run, Scope, Status};
 use results::known::KnownOutcome;
+use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
 use super::{Output, ResultOptions};
 use crate::cli::snapshot::Collected;
 use crate::cli::{
-    Failure, WRONG_USAGE, command_line, console, exit_code, github, invocation, print_error, say,
-    style, without_repeated_causes,
+    command_line, console, exit_code, github, invocation, print_error, say, style,
+    without_repeated_causes,
 };
 use crate::run::progress::signals::Interrupted;
 use crate::trials;

@@ -4,8 +4,7 @@ use anyhow::anyhow;
 use checker::{Gap, Ruling, Undecided, Waiver, WaiverSyntax};
 use clap::Args;
 use itertools::Itertools as _;
-
-use crate::cli::Failure;
+use store_cli::Failure;
 
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 pub(crate) struct WaiveOption {

@@ -22,11 +22,12 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use store_cli::Failure;
 use tokio::net::TcpListener;
 
 use self::root::Root;
 use self::site::Site;
-use super::{Failure, default_runs, say};
+use super::{default_runs, say};
 use crate::cluster::tasks::{block_on, spawn};
 use crate::run::progress::signals::{Interrupted, interrupted};
 

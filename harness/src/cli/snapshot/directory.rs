@@ -14,12 +14,13 @@ use anyhow::anyhow;
 use checker::Verdict;
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
+use store_cli::{Failure, WRONG_USAGE};
 use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
 use super::{Collected, Origin, SnapshotOptions};
 use crate::cli::result::Reporter;
-use crate::cli::{Failure, WRONG_USAGE, exit_code, print_error};
+use crate::cli::{exit_code, print_error};
 use crate::trials::executor::{read_results, signal_count};
 
 const EXTENSION: &str = "snap";

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use results::Snapshot;
-
-use crate::cli::output_guard::OutputGuard;
+use store_cli::OutputGuard;
 
 pub(super) struct SnapshotFile {
     pub(super) name: String,

@@ -13,11 +13,12 @@ use clap::{Args, ValueEnum};
 use results::Snapshot;
 use results::batch::{Run, Status};
 use results::known::KnownOutcome;
+use store_cli::{Failure, WRONG_USAGE};
 
 pub(crate) use self::directory::SnapshotDirectory;
 use self::file::SnapshotFile;
 use super::result::Reporter;
-use super::{Failure, WRONG_USAGE, console, exit_code, print_error};
+use super::{console, exit_code, print_error};
 use crate::trials::executor::signal_count;
 
 const HEADING: &str = "Snapshot";

@@ -10,11 +10,12 @@ use itertools::Itertools as _;
 use results::Style;
 use results::batch::{Run, Scope};
 use results::sweep::dynamo::Tradeoffs;
+use store_cli::Failure;
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::cli::execution::conclude;
 use crate::cli::result::{Reporter, ResultOptions};
-use crate::cli::{Failure, print_error, say, style};
+use crate::cli::{print_error, say, style};
 use crate::plan::suite::Embedded;
 use crate::targets::registry;
 use crate::trials::sweep::{DynamoTable, Measurements, Subject};

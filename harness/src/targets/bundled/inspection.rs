@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail};
 use results::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use store::client::resp::Reply;
 use store::replication::inspection::KeyState;
+use store_cli::{EVENTS_VARIABLE, TRACES_VARIABLE};
 use workloads::BoxFuture;
 
 use super::key_report::{self, NodeReply};
@@ -14,11 +15,6 @@ use super::{Bundled, control};
 use crate::cluster::tasks::join_all;
 use crate::plan::targets::NodeContext;
 use crate::plan::targets::inspection::{Inspector, KeyReport, PeerView};
-
-/// Names the file for a node's events. A node of an earlier release ignores a variable, and would refuse an option.
-pub(crate) const EVENTS_VARIABLE: &str = "SCHISM_STORE_EVENTS";
-/// Names the file for its request traces.
-pub(crate) const TRACES_VARIABLE: &str = "SCHISM_STORE_TRACES";
 
 impl Inspector for Bundled {
     fn show_key<'a>(

@@ -1,6 +1,5 @@
 //! The bundled store as a target.
 
-pub(crate) mod clock;
 mod config;
 pub mod control;
 mod foreign;
@@ -8,6 +7,8 @@ pub(crate) mod inspection;
 mod key_report;
 pub(crate) mod keyspaces;
 pub(crate) mod membership;
+pub(crate) mod node_hooks;
+pub(crate) mod scale;
 mod settings;
 pub(crate) mod survey;
 mod validate;
@@ -19,6 +20,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use results::marks::{Hits, Marks};
 use store::mark::{Mark, hits_in};
+use store_cli::INSECURE_VARIABLE;
 use workloads::{BoxFuture, Driver, Protocol};
 
 use super::membership::MembershipApi;
@@ -32,9 +34,6 @@ use crate::plan::targets::inspection::Inspector;
 use crate::plan::targets::keyspaces::CONFIG_FILE;
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
-
-/// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
-pub(crate) const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
 
 /// The bundled store. Its nodes are `schism node` processes.
 pub(crate) struct Bundled;

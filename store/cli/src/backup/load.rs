@@ -8,8 +8,8 @@ use store::backup::{ArchiveReader, Cluster, Import, Restore, RestoreOptions};
 
 use super::files::Input;
 use super::{count_keys, json_lines, warn_if_incomplete};
-use crate::cli::access::ServerArguments;
-use crate::cli::print_error;
+use crate::access::ServerArguments;
+use crate::host::host;
 
 const UNCHANGED: &str = "nothing was written";
 const INCOMPLETE: &str = "only some keys were written; run the command again";
@@ -20,7 +20,7 @@ The whole archive and the cluster are checked before anything is written. All me
 To complete an interrupted restore, run it again; add --merge if clients have written meanwhile.
 
 Exit codes: 0 restored, 1 the archive is corrupted, 254 it does not fit the cluster, 255 a node failed.")]
-pub(in crate::cli) struct RestoreArguments {
+pub(crate) struct RestoreArguments {
     #[command(flatten)]
     load: LoadArguments,
     /// Accept a cluster that has keys, and restore only those that have no value
@@ -36,7 +36,7 @@ pub(in crate::cli) struct RestoreArguments {
 
 #[derive(Debug, Args)]
 #[command(after_help = json_lines::HELP)]
-pub(in crate::cli) struct ImportArguments {
+pub(crate) struct ImportArguments {
     #[command(flatten)]
     load: LoadArguments,
 }
@@ -65,16 +65,20 @@ pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
         .and_then(|it| Restore::check(it, archive, options));
     let restore = restore.context(UNCHANGED)?;
     let created = jiff::Timestamp::from_second(header.created_seconds.cast_signed())?;
-    print_error(&format!("{} of {}, from {created}", count_keys(restore.keys()), header.source));
+    host().print_error(&format!(
+        "{} of {}, from {created}",
+        count_keys(restore.keys()),
+        header.source
+    ));
     warn_if_incomplete(&header);
     if *dry_run {
-        print_error(&format!("the archive is intact and fits the cluster; {UNCHANGED}"));
+        host().print_error(&format!("the archive is intact and fits the cluster; {UNCHANGED}"));
         return Ok(());
     }
     let kept = restore.run(ArchiveReader::new(input.read("restoring")?)?).context(INCOMPLETE)?;
-    print_error(&format!("restored {}", count_keys(restore.keys().saturating_sub(kept))));
+    host().print_error(&format!("restored {}", count_keys(restore.keys().saturating_sub(kept))));
     if kept > 0 {
-        print_error(&format!("skipped {} that had a value", count_keys(kept)));
+        host().print_error(&format!("skipped {} that had a value", count_keys(kept)));
     }
     Ok(())
 }
@@ -88,7 +92,7 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     });
     let keys = keys.context(UNCHANGED)?;
     if *dry_run {
-        print_error(&format!("{} can be imported; {UNCHANGED}", count_keys(keys)));
+        host().print_error(&format!("{} can be imported; {UNCHANGED}", count_keys(keys)));
         return Ok(());
     }
     json_lines::read(input.read("importing")?, |(key, values, ms)| {
@@ -96,9 +100,9 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     })
     .context(INCOMPLETE)?;
     import.flush().context(INCOMPLETE)?;
-    print_error(&format!("imported {}", count_keys(keys.saturating_sub(import.expired()))));
+    host().print_error(&format!("imported {}", count_keys(keys.saturating_sub(import.expired()))));
     if import.expired() > 0 {
-        print_error(&format!("skipped {} that had expired", count_keys(import.expired())));
+        host().print_error(&format!("skipped {} that had expired", count_keys(import.expired())));
     }
     Ok(())
 }

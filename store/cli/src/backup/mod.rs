@@ -10,13 +10,14 @@ use clap::Subcommand;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use store::backup::{BackupError, Header};
 
-use super::{Failure, HARNESS_FAILED, WRONG_USAGE, print_error};
+use crate::host::host;
+use crate::{Failure, HARNESS_FAILED, WRONG_USAGE};
 
 /// Exit code for a damaged archive or data directory.
 const DAMAGED: u8 = 1;
 
 #[derive(Debug, Subcommand)]
-pub(super) enum BackupCommand {
+pub(crate) enum BackupCommand {
     /// Write all keys of a running cluster to an archive
     Backup(save::BackupArguments),
     /// Load an archive into an empty cluster of any size
@@ -30,7 +31,7 @@ pub(super) enum BackupCommand {
 }
 
 /// Runs the subcommand.
-pub(super) fn run(command: &BackupCommand) -> Result<u8, Failure> {
+pub(crate) fn run(command: &BackupCommand) -> Result<u8, Failure> {
     let result = match command {
         BackupCommand::Backup(arguments) => save::backup(arguments).map(|()| 0),
         BackupCommand::Restore(arguments) => load::restore(arguments).map(|()| 0),
@@ -54,7 +55,7 @@ fn refused(problem: impl Into<String>) -> anyhow::Error {
 }
 
 /// A bar on standard error if that is a terminal. It disappears when it is dropped.
-pub(super) fn progress_bar(activity: &'static str, length: u64) -> ProgressBar {
+pub(crate) fn progress_bar(activity: &'static str, length: u64) -> ProgressBar {
     let style = ProgressStyle::with_template("{msg} [{wide_bar}] {percent:>3} %, {eta} left");
     ProgressBar::new(length)
         .with_style(style.expect("the template is valid").progress_chars("=> "))
@@ -64,11 +65,11 @@ pub(super) fn progress_bar(activity: &'static str, length: u64) -> ProgressBar {
 
 fn warn_if_incomplete(header: &Header) {
     if let Some(warning) = &header.warning {
-        print_error(&format!("warning: {warning}"));
+        host().print_error(&format!("warning: {warning}"));
     }
 }
 
 /// `1 key`, `2 keys`.
-pub(super) fn count_keys(count: u64) -> String {
+pub(crate) fn count_keys(count: u64) -> String {
     format!("{count} {}", if count == 1 { "key" } else { "keys" })
 }

@@ -12,7 +12,7 @@ use store::storage::lsm::{Owner, inspect};
 
 use super::files::{Output, is_standard, parent};
 use super::{DAMAGED, count_keys, progress_bar, refused};
-use crate::cli::print_error;
+use crate::host::host;
 
 const PROGRESS_STEPS: u64 = 1000;
 
@@ -26,7 +26,7 @@ value may reappear. Afterwards start the node with an empty directory, and load 
 
 Exit codes: 0 the archive is written and there is no corruption, 1 it is written and there is corruption,
 254 or 255 it is not written.")]
-pub(in crate::cli) struct SalvageArguments {
+pub(crate) struct SalvageArguments {
     /// Data directory of a stopped node
     #[arg(value_name = "DIR")]
     directory: PathBuf,
@@ -80,7 +80,7 @@ pub(super) fn salvage(
     } else {
         "no corruption found".to_owned()
     };
-    print_error(&format!(
+    host().print_error(&format!(
         "salvaged {}; {state}\nStart the node with an empty directory, then: schism store restore --merge ADDRESS {}",
         count_keys(keys),
         file.display()

@@ -10,9 +10,9 @@ use store::client::Endpoint;
 
 use super::files::{Input, Output, is_standard};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
-use crate::cli::access::{AccessArguments, ServerArguments};
-use crate::cli::output_guard::OutputGuard;
-use crate::cli::print_error;
+use crate::OutputGuard;
+use crate::access::{AccessArguments, ServerArguments};
+use crate::host::host;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -21,7 +21,7 @@ working. FILE appears only when it is complete.
 
 Example:
   schism store backup 127.0.0.1:7001 monday.backup")]
-pub(in crate::cli) struct BackupArguments {
+pub(crate) struct BackupArguments {
     #[command(flatten)]
     server: ServerArguments,
     /// Archive to write; `-` for standard output
@@ -33,7 +33,7 @@ pub(in crate::cli) struct BackupArguments {
 
 #[derive(Debug, Args)]
 #[command(after_help = json_lines::HELP)]
-pub(in crate::cli) struct ExportArguments {
+pub(crate) struct ExportArguments {
     /// Client address of any member, or an archive
     #[arg(value_name = "SOURCE")]
     source: PathBuf,
@@ -73,14 +73,14 @@ pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments
         anyhow::Ok(keys)
     };
     let keys = write().with_context(|| format!("failed to back up to {}", file.display()))?;
-    print_error(&format!("backed up {}", count_keys(keys)));
+    host().print_error(&format!("backed up {}", count_keys(keys)));
     Ok(())
 }
 
 pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
     let is_closed_pipe = |error: &io::Error| error.kind() == io::ErrorKind::BrokenPipe;
     match write_lines(arguments) {
-        Ok(keys) => print_error(&format!("exported {}", count_keys(keys))),
+        Ok(keys) => host().print_error(&format!("exported {}", count_keys(keys))),
         // As with `| head`.
         Err(error) if error.downcast_ref().is_some_and(is_closed_pipe) => {}
         Err(error) => return Err(error.context("failed to export")),

@@ -1,29 +1,48 @@
 //! `schism node`: runs one node of the store, for a cluster of the harness or alone for `redis-cli`.
 
+mod allocator;
+
 use std::collections::BTreeMap;
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
 use clap::Args;
-use sandbox::disk::FaultyDisk;
+use store::clock::Clock;
+use store::storage::lsm::vfs::Vfs;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-use super::node_config::NodeIdentity;
-use super::{Failure, allocator};
-use crate::cluster::marks;
-use crate::cluster::tasks::{block_on, spawn};
-use crate::targets::bundled::INSECURE_VARIABLE;
-use crate::targets::bundled::clock::SkewedClock;
-use crate::targets::bundled::inspection::{EVENTS_VARIABLE, TRACES_VARIABLE};
+use crate::Failure;
+use crate::host::host;
+use crate::node_config::NodeIdentity;
+
+/// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
+pub const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
+/// Names the file for a node's events. A node of an earlier release ignores a variable, and would refuse an option.
+pub const EVENTS_VARIABLE: &str = "SCHISM_STORE_EVENTS";
+/// Names the file for a node's request traces.
+pub const TRACES_VARIABLE: &str = "SCHISM_STORE_TRACES";
+
+/// What a test harness provides to inject faults into a node, and to measure its coverage.
+pub trait TestHooks {
+    /// The environment variable that names the file for coverage marks.
+    const MARKS_VARIABLE: &str;
+
+    /// Returns a wall clock whose skew the file `control` sets.
+    fn skewed_clock(control: &Path) -> io::Result<Arc<dyn Clock>>;
+
+    /// Returns a file system for the directory `data`, whose faults the directory `control` sets.
+    fn faulty_disk(data: &Path, control: &Path) -> io::Result<Arc<dyn Vfs>>;
+}
 
 /// Arguments of `schism node`
 #[derive(Debug, Args)]
-pub(crate) struct NodeArguments {
+pub struct NodeArguments {
     /// Configuration of the node (YAML); without it, the node is alone and holds all keys
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -70,9 +89,9 @@ pub(crate) struct NodeArguments {
 }
 
 /// Runs the node until SIGTERM or SIGINT.
-pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
+pub fn run_node<H: TestHooks>(arguments: &NodeArguments) -> Result<u8, Failure> {
     allocator::set();
-    super::bugs::check_available(arguments.bug.is_some())?;
+    require_planted_bugs(arguments.bug.is_some())?;
     let mut config = match &arguments.config {
         Some(path) => store::Config {
             is_new_cluster: arguments.new_cluster,
@@ -82,12 +101,12 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     };
     config.insecure |= std::env::var_os(INSECURE_VARIABLE).is_some_and(|it| it == "1");
     let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
-    let format = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
+    let format = tracing_subscriber::fmt::layer().with_writer(io::stderr).with_ansi(false);
     tracing_subscriber::registry().with(filter).with(format).init();
     if let Some(bug) = arguments.bug {
         bug.plant();
     }
-    if let Some(path) = std::env::var_os(marks::VARIABLE) {
+    if let Some(path) = std::env::var_os(H::MARKS_VARIABLE) {
         let recorded = store::mark::record_to(path.as_ref());
         recorded
             .with_context(|| format!("failed to open {}", path.display()))
@@ -97,12 +116,12 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     record(TRACES_VARIABLE, store::events::record_traces_to);
     if arguments.supervised {
         std::thread::spawn(|| {
-            let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+            let _ = io::copy(&mut io::stdin(), &mut io::sink());
             nix::sys::signal::raise(nix::sys::signal::SIGTERM)
         });
     }
-    let machine = machine(arguments, &config)?;
-    block_on(&runtime(arguments.threads)?, async {
+    let machine = machine::<H>(arguments, &config)?;
+    runtime(arguments.threads)?.block_on(async {
         ignore_hangups();
         let node = store::Node::start_on(machine, config).await.map_err(|error| match error {
             store::StartError::Config(_) => Failure::usage(error),
@@ -114,12 +133,22 @@ pub(crate) fn node(arguments: &NodeArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
+/// Fails if a planted bug `is_needed`, and this build has none.
+pub fn require_planted_bugs(is_needed: bool) -> Result<(), Failure> {
+    if store::Bug::AVAILABLE || !is_needed {
+        return Ok(());
+    }
+    let why =
+        "this build has no planted bugs: use one with the default Cargo feature `planted-bugs`";
+    Err(Failure::usage(anyhow::anyhow!(why)))
+}
+
 /// Starts a recording if `variable` names a file. After a failure the node still runs, or it would count as crashed.
-fn record(variable: &str, start: fn(&Path) -> std::io::Result<()>) {
+fn record(variable: &str, start: fn(&Path) -> io::Result<()>) {
     if let Some(path) = std::env::var_os(variable)
         && let Err(error) = start(path.as_ref())
     {
-        super::print_error(&format!("warning: not recording to {}: {error}", path.display()));
+        host().print_error(&format!("warning: not recording to {}: {error}", path.display()));
     }
 }
 
@@ -130,17 +159,20 @@ fn log_filter(directives: &str) -> Targets {
 }
 
 /// Returns the clock and disk for the node: those of the system, or ones that faults control.
-fn machine(arguments: &NodeArguments, config: &store::Config) -> Result<store::Machine, Failure> {
+fn machine<H: TestHooks>(
+    arguments: &NodeArguments,
+    config: &store::Config,
+) -> Result<store::Machine, Failure> {
     let mut machine = store::Machine::default();
     if let Some(path) = &arguments.clock {
-        let followed = SkewedClock::follow(path)
+        let clock = H::skewed_clock(path)
             .with_context(|| format!("failed to open the clock control file {}", path.display()));
-        machine.clock = Arc::new(followed.map_err(Failure::usage)?);
+        machine.clock = clock.map_err(Failure::usage)?;
     }
-    if let Some(orders) = &arguments.disk_faults {
-        let disk = FaultyDisk::open(&config.data, orders);
+    if let Some(control) = &arguments.disk_faults {
+        let disk = H::faulty_disk(&config.data, control);
         let disk = disk.with_context(|| format!("failed to open {}", config.data.display()));
-        machine.disk = Arc::new(disk.map_err(Failure::harness)?);
+        machine.disk = disk.map_err(Failure::harness)?;
     }
     Ok(machine)
 }
@@ -187,11 +219,10 @@ fn single(arguments: &NodeArguments) -> store::Config {
 /// Log rotation and closed terminals send SIGHUP, which would otherwise kill the node.
 fn ignore_hangups() {
     let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
-    spawn(async move {
+    tokio::spawn(async move {
         while hangups.recv().await.is_some() {
-            super::print_error(
-                "SIGHUP is ignored: restart the node to read its configuration again",
-            );
+            host()
+                .print_error("SIGHUP is ignored: restart the node to read its configuration again");
         }
     });
 }

@@ -11,8 +11,8 @@ use store::config::Level;
 use store::{Config, Keyspace, Member};
 
 use super::UpArguments;
-use crate::cli::Failure;
-use crate::cli::node_config::NodeIdentity;
+use crate::Failure;
+use crate::node_config::NodeIdentity;
 
 const NODES: u16 = 3;
 const FIRST_PORT: u16 = 7001;

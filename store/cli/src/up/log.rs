@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::thread::JoinHandle;
 
-use crate::cli::print_error;
+use crate::host::host;
 
 /// The copying of one node's output.
 pub(super) struct Log(Option<JoinHandle<String>>);
@@ -15,11 +15,11 @@ impl Log {
     pub(super) fn start(node: String, output: impl Read + Send + 'static, mut file: File) -> Log {
         Log(Some(std::thread::spawn(move || {
             let mut last_line = String::new();
-            for line in logs::LogReader::new(output).map_while(Result::ok) {
-                last_line = line.text;
+            for line in host().log_lines(Box::new(output)) {
+                last_line = line;
                 let _ = file.write_all(format!("{last_line}\n").as_bytes());
                 if let Some(error) = error_message(&last_line) {
-                    print_error(&format!("{node}: {error}"));
+                    host().print_error(&format!("{node}: {error}"));
                 }
             }
             last_line

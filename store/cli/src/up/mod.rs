@@ -12,8 +12,8 @@ use store::config::Level;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
-use super::{Failure, print_error, say};
-use crate::cluster::tasks::block_on;
+use crate::Failure;
+use crate::host::host;
 use files::NodeFile;
 use processes::{NodeProcess, POLL_INTERVAL};
 
@@ -22,7 +22,7 @@ use processes::{NodeProcess, POLL_INTERVAL};
 #[command(after_help = "\
 The first start writes a configuration file for each node to DIR, and later starts use those.
 You can edit them, or copy them for `schism node --config`. Data and logs stay in DIR.")]
-pub(super) struct UpArguments {
+pub(crate) struct UpArguments {
     /// Directory for the configuration files, data and logs
     #[arg(long, value_name = "DIR", default_value = "schism-cluster")]
     dir: PathBuf,
@@ -47,12 +47,12 @@ pub(super) struct UpArguments {
 }
 
 /// Runs the command.
-pub(super) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
+pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     let files = files::prepare(arguments)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    block_on(&runtime.map_err(Failure::harness)?, run(&files)).map_err(Failure::harness)?;
+    runtime.map_err(Failure::harness)?.block_on(run(&files)).map_err(Failure::harness)?;
     // The terminal may have been closed.
-    print_error(&format!("stopped; the data stays in {}", arguments.dir.display()));
+    host().print_error(&format!("stopped; the data stays in {}", arguments.dir.display()));
     Ok(0)
 }
 
@@ -76,7 +76,7 @@ async fn run(files: &[NodeFile]) -> Result<()> {
 async fn supervise(nodes: &mut Vec<NodeProcess<'_>>) -> Result<()> {
     processes::await_start(nodes).await;
     if !nodes.is_empty() {
-        say(&describe(nodes)).map_err(|failure| anyhow!("{failure}"))?;
+        host().print(&describe(nodes)).map_err(|failure| anyhow!("error: {:#}", failure.error))?;
     }
     while !nodes.is_empty() {
         sleep(POLL_INTERVAL).await;
@@ -93,8 +93,7 @@ fn describe(nodes: &[NodeProcess<'_>]) -> String {
         let [path, log] = [path, &node.file.log()].map(|it| it.display().to_string());
         vec![member.node.clone(), member.client.to_string(), node.pid().to_string(), path, log]
     }));
-    let (table, port) =
-        (results::align_columns("", &rows, 0..0), nodes[0].file.member.client.port());
+    let (table, port) = (host().align_columns(&rows), nodes[0].file.member.client.port());
     format!(
         "{}\n\nConnect to any node: redis-cli -p {port}\nCtrl-C stops the cluster.",
         table.trim_end()

@@ -12,7 +12,8 @@ use tokio::time::sleep;
 
 use super::files::NodeFile;
 use super::log::Log;
-use crate::cli::{members, print_error};
+use crate::host::host;
+use crate::members;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the nodes may take to catch up, before their addresses are printed anyway.
@@ -82,7 +83,9 @@ impl NodeProcess<'_> {
 
 /// Prints and removes the nodes that have exited.
 pub(super) fn report_exits(nodes: &mut Vec<NodeProcess<'_>>) {
-    nodes.retain_mut(|node| node.exit_report().inspect(|report| print_error(report)).is_none());
+    nodes.retain_mut(|node| {
+        node.exit_report().inspect(|report| host().print_error(report)).is_none()
+    });
 }
 
 /// Waits until all nodes serve or have exited.
@@ -90,7 +93,7 @@ pub(super) async fn await_start(nodes: &mut Vec<NodeProcess<'_>>) {
     let deadline = Instant::now() + START_TIMEOUT;
     while let Some(file) = first_unready(nodes).await {
         if Instant::now() > deadline {
-            return print_error(&format!(
+            return host().print_error(&format!(
                 "{} does not serve yet: see {}",
                 file.member.node,
                 file.log().display()

@@ -15,10 +15,8 @@ use tokio::time::{Instant, sleep_until};
 use super::journal::Journal;
 use super::policy_file::PolicyFile;
 use super::starter::{self, Progress, Started};
-use crate::cli::Failure;
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
-use crate::targets::bundled::membership;
-use crate::targets::bundled::survey;
+use crate::targets::bundled::{membership, survey};
 use crate::targets::membership::{Change, ChangeError};
 use crate::targets::yaml::Definition;
 
@@ -26,7 +24,7 @@ use crate::targets::yaml::Definition;
 const DECISION: Duration = Duration::from_secs(8);
 
 /// Watches one cluster.
-pub(super) struct Controller {
+pub(crate) struct Controller {
     /// Where the policy says that members are reached.
     given: BTreeSet<Address>,
     /// Where members were reached last. An address of a former member may be that of another cluster now.
@@ -45,16 +43,15 @@ pub(super) struct Controller {
 }
 
 impl Controller {
-    /// Prepares to follow `policy`, and to write decisions to `log`.
-    pub(super) fn new(
+    /// Prepares to follow `policy`, and to write decisions to `log` and to the terminal with `print`.
+    pub(crate) fn new(
         policy: PolicyFile,
         options: ConnectOptions,
         log: &Path,
+        print: fn(&str) -> Result<()>,
         is_dry_run: bool,
-    ) -> Result<Controller, Failure> {
-        let definition = policy
-            .definition()
-            .map_err(|mistake| Failure::usage(anyhow::anyhow!(mistake.message)))?;
+    ) -> Result<Controller> {
+        let definition = policy.definition().map_err(|mistake| anyhow::anyhow!(mistake.message))?;
         let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
         Ok(Controller {
             given: cluster.into_iter().collect(),
@@ -66,14 +63,14 @@ impl Controller {
             meter: Meter::new(nodes.keys().cloned()),
             nodes,
             scaler: Scaler::new(scale),
-            journal: Journal::open(log).map_err(Failure::usage)?,
+            journal: Journal::open(log, print)?,
             is_dry_run,
             started: None,
         })
     }
 
     /// Looks at the cluster again and again. Returns an error if no member is reached at the first look.
-    pub(super) async fn run(&mut self) -> Result<Infallible> {
+    pub(crate) async fn run(&mut self) -> Result<Infallible> {
         let (map, _) =
             survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
         self.check_names(&map)?;

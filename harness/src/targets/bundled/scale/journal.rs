@@ -13,18 +13,18 @@ use anyhow::{Context, Result};
 use jiff::{Timestamp, Unit};
 use serde_json::{Value, json};
 
-use crate::cli::say;
 use crate::plan::scale::{Decision, Observation};
 
 /// Writes to the terminal and the log file.
 pub(super) struct Journal {
     log: File,
+    print: fn(&str) -> Result<()>,
     /// The last decision on the terminal, without its figures.
     shown: String,
 }
 
 /// Whether the file at `path` begins like a log of decisions.
-pub(super) fn is_log(path: &Path) -> bool {
+pub(crate) fn is_log(path: &Path) -> bool {
     let mut first = [0];
     File::open(path).and_then(|mut file| std::io::Read::read_exact(&mut file, &mut first)).is_ok()
         && first == *b"{"
@@ -32,11 +32,11 @@ pub(super) fn is_log(path: &Path) -> bool {
 
 impl Journal {
     /// Opens the log file, and creates it with its directory if it does not exist.
-    pub(super) fn open(path: &Path) -> Result<Journal> {
+    pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<Journal> {
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         let log = created.and_then(|()| OpenOptions::new().create(true).append(true).open(path));
         let log = log.with_context(|| format!("failed to open {}", path.display()))?;
-        Ok(Journal { log, shown: String::new() })
+        Ok(Journal { log, print, shown: String::new() })
     }
 
     /// Reports a decision with its reason. The terminal does not show the same one again and again while only
@@ -65,7 +65,7 @@ impl Journal {
         let now = Timestamp::now().round(Unit::Second).context("the clock is out of range")?;
         line["time"] = json!(now.to_string());
         if let Some(text) = text {
-            say(&format!("{now}  {text}")).map_err(|failure| failure.error)?;
+            (self.print)(&format!("{now}  {text}"))?;
         }
         // One write for each line, so that a reader never finds half of one.
         let written = self.log.write_all(format!("{line}\n").as_bytes());

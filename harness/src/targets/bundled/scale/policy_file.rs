@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use serde::Deserialize;
 
-use crate::cli::Failure;
 use crate::plan::scale::Policy;
 use crate::plan::suite::{SuiteError, ValidationError, steps};
 use crate::plan::targets::Description;
@@ -20,7 +19,7 @@ const CONFIGURATION: &str = "node.yaml";
 /// A policy file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct PolicyFile {
+pub(crate) struct PolicyFile {
     /// Where clients reach some members.
     pub(super) cluster: Vec<store::net::Address>,
     /// When members are added and removed.
@@ -31,7 +30,7 @@ pub(super) struct PolicyFile {
     pub(super) target: Description,
     /// Where each such node gets a directory.
     #[serde(default = "directory")]
-    pub(super) directory: PathBuf,
+    pub(crate) directory: PathBuf,
 }
 
 fn directory() -> PathBuf {
@@ -40,11 +39,10 @@ fn directory() -> PathBuf {
 
 impl PolicyFile {
     /// Reads and validates a policy file.
-    pub(super) fn read(path: &Path) -> Result<PolicyFile, Failure> {
+    pub(crate) fn read(path: &Path) -> anyhow::Result<PolicyFile> {
         let text = decoding::read_text(path);
-        let text = text.with_context(|| format!("failed to read {}", path.display()));
-        let text = text.map_err(Failure::usage)?;
-        PolicyFile::parse(&path.display().to_string(), &text).map_err(Failure::usage)
+        let text = text.with_context(|| format!("failed to read {}", path.display()))?;
+        Ok(PolicyFile::parse(&path.display().to_string(), &text)?)
     }
 
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {

@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use store::cluster::map::ClusterMap;
+use store_cli::PASSWORD_VARIABLE;
 use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
-use crate::cli::access::PASSWORD_VARIABLE;
 use crate::targets::Launch;
 use crate::targets::yaml::{Addresses, Definition, Member};
 

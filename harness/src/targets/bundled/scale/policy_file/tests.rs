@@ -83,7 +83,7 @@ fn read(bytes: &[u8]) -> Result<PolicyFile, String> {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("policy.yaml");
     std::fs::write(&path, bytes).expect("it can be written");
-    PolicyFile::read(&path).map_err(|failure| failure.to_string())
+    PolicyFile::read(&path).map_err(|error| format!("{error:#}"))
 }
 
 #[test]

@@ -1,0 +1,13 @@
+//! Autoscaling of the bundled store: watches a cluster, and adds and removes nodes by a policy.
+//!
+//! It is a controller outside the nodes: it asks the members for their load, decides, and does what an
+//! operator would. Nothing depends on it. If it ends, the cluster goes on with the members it has.
+
+mod controller;
+mod journal;
+mod policy_file;
+mod starter;
+
+pub(crate) use self::controller::Controller;
+pub(crate) use self::journal::is_log;
+pub(crate) use self::policy_file::PolicyFile;
