@@ -8,7 +8,7 @@ use checker::Verdict;
 use clap::Args;
 use store_cli::Failure;
 
-use super::check::JudgeArguments;
+use super::check_options::JudgeArguments;
 use super::{exit_code, print_error};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::words::duration_or_seconds;

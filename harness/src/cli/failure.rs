@@ -4,6 +4,7 @@ use checker::Verdict;
 use store_cli::Failure;
 
 use crate::plan::suite::SuiteError;
+use crate::run::pipeline::without_repeated_causes;
 
 /// Returns the message that `failure` prints.
 pub(crate) fn failure_text(failure: &Failure) -> String {
@@ -12,15 +13,6 @@ pub(crate) fn failure_text(failure: &Failure) -> String {
         Some(error) => error.to_string(),
         None => format!("error: {}", without_repeated_causes(&failure.error)),
     }
-}
-
-/// Returns an error with its causes, without causes whose text the errors above already contain.
-pub(super) fn without_repeated_causes(error: &anyhow::Error) -> String {
-    error.chain().map(ToString::to_string).fold(String::new(), |text, cause| match text.as_str() {
-        "" => cause,
-        so_far if so_far.contains(&cause) => text,
-        _ => format!("{text}: {cause}"),
-    })
 }
 
 /// Returns the exit code of a verdict.

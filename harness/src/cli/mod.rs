@@ -11,6 +11,7 @@ mod bisect;
 mod bugs;
 mod bundle;
 mod check;
+mod check_options;
 mod compare;
 mod compose;
 mod console;
@@ -22,6 +23,7 @@ mod explore;
 mod failure;
 mod faults;
 mod github;
+mod guest;
 mod help;
 mod init;
 mod input;
@@ -46,11 +48,12 @@ mod search;
 mod selftest;
 mod serve;
 mod shrink;
+mod single_run;
 mod snapshot;
 mod store_host;
 mod sweep;
 mod targets;
-mod time_budget;
+mod terminal;
 mod variables;
 mod withhold;
 mod workloads;
@@ -63,7 +66,7 @@ use sandbox::isolation::container;
 use store_cli::{Failure, HARNESS_FAILED, WRONG_USAGE};
 
 use self::console::{print_error, say, say_verbatim, style};
-use self::failure::{exit_code, failure_text, without_repeated_causes};
+use self::failure::{exit_code, failure_text};
 use self::invocation::{command_line, command_name, default_runs};
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 use crate::targets::bundled::node_hooks::NodeHooks;
@@ -169,7 +172,7 @@ enum Command {
     Withhold(withhold::WithholdArguments),
     /// Run in the virtual machine of a recording (internal)
     #[command(name = vm::guest::COMMAND, hide = true)]
-    Guest(recording::GuestArguments),
+    Guest(guest::GuestArguments),
 }
 
 /// Arguments of `schism suites`
@@ -259,7 +262,7 @@ fn run_command_line() -> u8 {
         Some(Command::Explore(arguments)) => explore::explore(&arguments),
         Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
         Some(Command::CrashWorker) => crash_points::worker(),
-        Some(Command::Guest(arguments)) => recording::guest(&arguments),
+        Some(Command::Guest(arguments)) => guest::guest(&arguments),
         Some(Command::Marks(arguments)) => marks::marks(&arguments),
         Some(Command::Replay(arguments)) => replay::replay(&arguments),
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),

@@ -9,13 +9,13 @@ use clap::Args;
 use results::{RunDirectory, shell_word};
 use store_cli::Failure;
 
-use super::check::JudgeArguments;
+use super::check_options::JudgeArguments;
 use super::execution::{Execution, conclude};
 use super::invocation::{command_name, runs_option};
-use super::recording::{self, ExactArguments};
+use super::recording::ExactArguments;
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
-use super::run::{create_directory, execute};
+use super::single_run::{create_directory, execute};
 use super::snapshot::{Origin, SnapshotOptions};
 use super::{exit_code, network, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
@@ -104,7 +104,7 @@ pub(super) fn replay_plan(
     plan.suite.pcap |= pcap;
     network::check(&plan.suite, *network_mode)?;
     if *record {
-        recording::check(&plan.suite)?;
+        network::check_recordable(&plan.suite)?;
     }
     if *times > 1
         || arguments.rate.is_some()

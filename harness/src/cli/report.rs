@@ -9,12 +9,14 @@ use results::batch::Status;
 use results::printable::one_line;
 use store_cli::Failure;
 
-use super::check::{JudgeArguments, render};
+use super::check_options::JudgeArguments;
 use super::reproduction::{Reproduction, Unpack};
 use super::result::{Reporter, ResultOptions};
 use super::snapshot::{Origin, SnapshotOptions};
+use super::terminal::print_verdict;
 use super::{default_runs, exit_code, say, style};
 use crate::run::judge;
+use crate::run::pipeline::write_reports;
 
 /// Arguments of `schism report`
 #[derive(Debug, Args)]
@@ -88,12 +90,14 @@ fn report_history(
     let mut findings =
         reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
     reproduction.keep_violations(&mut findings);
-    let verdict = render(&directory, &info, &plan, &history, &findings, arguments.judge)?;
+    let summary =
+        write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
+    print_verdict(&summary, &findings, &directory, arguments.judge.verbose)?;
     // The user's command under `up` may be the only result.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
         Some(Status::Invalid) => Verdict::Invalid,
-        _ => verdict,
+        _ => summary.verdict,
     })
 }
 

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::Failure;
 
-use super::check::JudgeArguments;
-use super::default_runs;
+use super::check_options::JudgeArguments;
 use super::input::load_suite_with;
 use super::result::WaiveOption;
 use super::variables::Variables;
+use super::{default_runs, network};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::suite::Suite;
 
@@ -55,7 +55,7 @@ impl RunOptions {
         suite.pcap |= self.pcap;
         suite.waive.extend_from_slice(&self.waive.waivers);
         if self.record {
-            super::recording::check(&suite)?;
+            network::check_recordable(&suite)?;
         }
         if self.healthy && suite.bug.is_none() {
             let message =

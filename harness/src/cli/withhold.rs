@@ -27,22 +27,6 @@ pub(crate) fn withhold(arguments: &WithholdArguments) -> Result<u8, Failure> {
     protect_results(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
 }
 
-/// Masks the logs of a run after its verdict or its error, which a failure to do so must not replace.
-pub(super) struct SealOnDrop<'a>(pub(super) &'a Path);
-
-impl Drop for SealOnDrop<'_> {
-    fn drop(&mut self) {
-        let has_tokens = !workloads::exported::environment().is_empty();
-        let seal = if has_tokens { artifact::seal_with_data } else { artifact::seal };
-        if let Err(error) = seal(self.0) {
-            print_error(&format!(
-                "warning: failed to mask secrets in {}: {error}",
-                self.0.display()
-            ));
-        }
-    }
-}
-
 /// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
 pub(super) fn protect_results(
     results: &Path,

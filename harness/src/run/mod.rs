@@ -33,6 +33,7 @@ pub mod history;
 pub mod judge;
 mod lost_host;
 pub mod nemesis;
+pub(crate) mod pipeline;
 mod probes;
 pub mod progress;
 pub mod quiesce;

@@ -8,6 +8,7 @@ pub(crate) mod executor;
 pub(crate) mod explore;
 pub(crate) mod luck;
 mod outcome;
+pub(crate) mod recording;
 pub(crate) mod runner;
 pub(crate) mod search;
 mod seeds;

@@ -10,7 +10,8 @@ use store_cli::Failure;
 
 use crate::cli::result::{ResultOptions, conclusion_code};
 use crate::cli::withhold::protect_results;
-use crate::cli::{command_name, default_runs, github, print_error, without_repeated_causes};
+use crate::cli::{command_name, default_runs, github, print_error};
+use crate::run::pipeline::without_repeated_causes;
 use crate::trials::batch::{Record, claim, records};
 use crate::trials::explore::Parts;
 use crate::trials::home;

@@ -19,6 +19,8 @@ use super::run_options::RunOptions;
 use super::snapshot::SnapshotDirectory;
 use super::{command_name, github, network, print_error};
 use crate::cli::failure::failure_text;
+use crate::cli::terminal::Terminal;
+use crate::run::pipeline::setup;
 use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
 use crate::trials::{Seeds, home};
 
@@ -61,7 +63,7 @@ pub(super) fn run(
         options.execution.graceful_executor(arguments.network_mode, arguments.judge)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
-        network::announce(suite, suite.may_cut_links());
+        setup::announce(suite, suite.may_cut_links(), &Terminal);
         // A host carries one node at a time.
         executor.jobs = Some(1);
     }

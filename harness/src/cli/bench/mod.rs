@@ -20,13 +20,14 @@ use workloads::bench::BenchProtocol;
 use self::gate::GateArguments;
 use super::input::{seed, suite_text};
 use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
-use super::run::until_signal;
 use super::{command_line, exit_code, network, print_error, say, style};
+use crate::cli::terminal::Terminal;
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Options, Threshold};
 use crate::plan::seed::Seed;
 use crate::run::bench::{Conclusion, Servers, Session};
+use crate::run::pipeline::{SealOnDrop, setup, until_signal};
 
 const EXAMPLES: &str = "\
 Operations are scheduled at the target rate whether or not earlier ones have ended, and latencies
@@ -128,7 +129,7 @@ fn measure(
     let origin = tokio::time::Instant::now();
     let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
-    let _seal = super::withhold::SealOnDrop(directory.path());
+    let _seal = SealOnDrop(directory.path(), &Terminal);
     let scope = scope(&benchmark);
     let avoids_replicas =
         benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
@@ -142,7 +143,8 @@ fn measure(
         steps,
     };
     let ended = if arguments.address.is_empty() {
-        info.network_mode = network::enter(&plan, arguments.network_mode)?;
+        info.network_mode =
+            setup::enter(&plan, arguments.network_mode, &Terminal).map_err(Failure::harness)?;
         until_signal(session.on_cluster(&plan, &directory))
     } else {
         let nodes = info.nodes.iter().cloned().zip(addresses).collect();

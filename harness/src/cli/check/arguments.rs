@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use checker::Conflicts;
 use checker::model::{FailedCas, ModelName};
 use checker::pbs::PartialQuorum;
-use checker::{Amount, BankSetup, Budget, History, Property, Terms, Value};
+use checker::{Amount, BankSetup, Budget, Conflicts, History, Property, Terms, Value};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use itertools::Itertools as _;
 
-use super::JudgeArguments;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
+use crate::cli::check_options::JudgeArguments;
 use crate::cli::result::{ResultOptions, WaiveOption};
 use crate::cli::snapshot::SnapshotOptions;
 

@@ -7,7 +7,6 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use compose::survey::{Subject, Survey, neighbouring_override};
-use compose::{Kind, Project};
 use results::shell_word;
 use serde_json::{Value, json};
 
@@ -107,22 +106,4 @@ fn suite_name(file: &str) -> String {
         .unwrap_or_default()
         .to_string_lossy()
         .replace(|it: char| !it.is_ascii_alphanumeric(), "-")
-}
-
-/// Says what each service does in the test, and which keys have no effect.
-pub(super) fn announce(project: &Project) {
-    let setup = if project.await_setup { vec!["`setup_complete`".to_owned()] } else { Vec::new() };
-    for (label, names) in [
-        ("nodes  ", project.nodes()),
-        ("tests  ", project.workloads()),
-        ("others ", project.names(|it| it == Kind::Support)),
-        ("awaits ", [project.names(|it| it == Kind::Job), setup].concat()),
-    ] {
-        if !names.is_empty() {
-            print_error(&format!("{label} {}", names.join(", ")));
-        }
-    }
-    for key in &project.ignored {
-        print_error(&format!("warning: schism does not apply {key}"));
-    }
 }

@@ -7,9 +7,12 @@ use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::cli::result::Reporter;
-use crate::cli::{command_line, exit_code, network, print_error, say, style};
+use crate::cli::terminal::Terminal;
+use crate::cli::{command_line, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
+use crate::plan::references::require_secrets;
+use crate::run::pipeline::setup;
 use crate::run::progress::status_line;
 use crate::trials::crash_points::server;
 use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
@@ -35,7 +38,12 @@ pub(in crate::cli) fn failure(error: anyhow::Error) -> Failure {
 /// Builds the target if there is one, and enters a sandbox.
 pub(in crate::cli) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
     match plan {
-        Some(plan) => network::enter(plan, NetworkMode::Namespaces).map(drop),
+        Some(plan) => {
+            require_secrets(&plan.suite).map_err(Failure::usage)?;
+            setup::enter(plan, NetworkMode::Namespaces, &Terminal)
+                .map(drop)
+                .map_err(Failure::harness)
+        }
         None => NetworkMode::Namespaces.enter().map(drop).map_err(Failure::harness),
     }
 }

@@ -12,9 +12,9 @@ use super::client::{Client, ClusterOption};
 use super::steps;
 use crate::cli::console::print_data;
 use crate::cli::result::Output;
-use crate::cli::without_repeated_causes;
 use crate::plan::words::duration_or_seconds;
 use crate::run::nemesis::control::{Answer, Request, StepRequest};
+use crate::run::pipeline::without_repeated_causes;
 use crate::run::progress::status_line;
 
 const CALLS: &str = "\

@@ -23,12 +23,13 @@ use super::client::Client;
 use super::exec::{command_or_shell, run_attached};
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
-use crate::cli::check::JudgeArguments;
+use crate::cli::check_options::JudgeArguments;
 use crate::cli::failure::failure_text;
 use crate::cli::input::seed;
 use crate::cli::invocation::{command_line_with, quote, runs_option};
 use crate::cli::result::{Output, Reporter, ResultOptions, WaiveOption};
-use crate::cli::run::{check_run, create_directory, run_cluster, with_known_failures};
+use crate::cli::single_run::{check_run, create_directory, with_known_failures};
+use crate::cli::terminal::Terminal;
 use crate::cli::variables::Variables;
 use crate::cli::{command_name, exit_code, network, print_error};
 use crate::cluster::network_mode::NetworkMode;
@@ -39,6 +40,7 @@ use crate::plan::scenario::live::Recording;
 use crate::plan::suite::{Suite, store_options};
 use crate::plan::targets::Capability;
 use crate::run::nemesis::control::{Attachment, Outcome, Request, Session};
+use crate::run::pipeline::{run_cluster, setup};
 use crate::run::progress::Progress;
 
 const SAVED_SUITE: &str = "suite.yaml";
@@ -108,7 +110,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     arguments.result.report("up", |reporter| {
         let (suite, plan) = arguments.resolve(seed(arguments.seed)?).map_err(Failure::usage)?;
         network::check(&suite, arguments.network_mode)?;
-        network::prepare(&plan)?;
+        setup::prepare(&plan, &Terminal).map_err(Failure::harness)?;
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
@@ -237,7 +239,8 @@ impl Launch<'_> {
             command: secrets::mask(&quote(arguments.command.iter().cloned())),
             outcome: Mutex::default(),
         };
-        let network_mode = network::enter_prepared(plan, arguments.network_mode)?;
+        let network_mode = setup::enter_prepared(plan, arguments.network_mode, &Terminal)
+            .map_err(Failure::harness)?;
         let progress = Progress::counting(None);
         let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
         let Outcome { recording, exit_code: command_code } =

@@ -14,10 +14,8 @@ use store_cli::{Failure, WRONG_USAGE};
 use super::output::conclusion_code;
 use super::{Output, ResultOptions};
 use crate::cli::snapshot::Collected;
-use crate::cli::{
-    command_line, console, exit_code, github, invocation, print_error, say, style,
-    without_repeated_causes,
-};
+use crate::cli::{command_line, console, exit_code, github, invocation, print_error, say, style};
+use crate::run::pipeline::without_repeated_causes;
 use crate::run::progress::signals::Interrupted;
 use crate::trials;
 use crate::trials::batch::{Ending, Recorder, ensure_unused};

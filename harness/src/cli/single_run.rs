@@ -1,0 +1,104 @@
+//! Turns the options of `run`, `replay` and `up` into a run's [`Pipeline`], and its verdict into an exit code.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Context;
+use checker::Verdict;
+use results::batch::Status;
+use results::{RunDirectory, shell_word};
+use store_cli::Failure;
+use vm::Ending;
+
+use super::check_options::JudgeArguments;
+use super::result::Reporter;
+use super::terminal::{Terminal, print_header, print_verdict};
+use super::{command_name, exit_code};
+use crate::cluster::network_mode::NetworkMode;
+use crate::plan::Plan;
+use crate::run::pipeline::Pipeline;
+use crate::run::progress::Progress;
+use crate::trials::executor::is_child;
+use crate::trials::recording;
+
+pub(super) fn plan_text(plan: &Plan) -> Result<String, Failure> {
+    crate::plan::references::to_yaml(plan)
+        .context("failed to write the plan")
+        .map_err(Failure::harness)
+}
+
+/// Creates the directory of a run that starts now, with its plan.
+pub(super) fn create_directory(
+    plan: &Plan,
+    runs: &Path,
+    reporter: &mut Reporter,
+) -> Result<RunDirectory, Failure> {
+    let directory = reporter.run_directory(runs, &plan.suite.suite, plan.seed)?;
+    results::write_atomically(&directory.plan(), plan_text(plan)?.as_bytes())
+        .map_err(Failure::usage)?;
+    Ok(directory)
+}
+
+/// Runs the plan, on this machine or in a recording guest, and checks its history.
+pub(super) fn execute(
+    plan: &Plan,
+    directory: &RunDirectory,
+    network_mode: NetworkMode,
+    is_recorded: bool,
+    repeat: &str,
+    judge: JudgeArguments,
+) -> Result<u8, Failure> {
+    print_header(plan, directory, repeat);
+    if !is_recorded {
+        return with_pipeline(plan, directory, repeat, judge, |it| it.execute(network_mode));
+    }
+    let ending =
+        recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
+    // The reports show the command that replays the run exactly.
+    let path = shell_word(directory.path());
+    let repeat = format!("{} replay --exact {path}{}", command_name(), judge.words());
+    check_run(plan, directory, &ending, &repeat, judge, None)
+}
+
+/// Checks the history of a run that has ended, writes the reports, and returns the exit code.
+pub(super) fn check_run(
+    plan: &Plan,
+    directory: &RunDirectory,
+    ending: &Ending,
+    repeat: &str,
+    judge: JudgeArguments,
+    progress: Option<Arc<Progress>>,
+) -> Result<u8, Failure> {
+    with_pipeline(plan, directory, repeat, judge, |it| it.check(ending, progress))
+}
+
+fn with_pipeline(
+    plan: &Plan,
+    directory: &RunDirectory,
+    repeat: &str,
+    judge: JudgeArguments,
+    work: impl FnOnce(&Pipeline<'_>) -> anyhow::Result<Verdict>,
+) -> Result<u8, Failure> {
+    let pipeline = Pipeline {
+        plan,
+        directory,
+        repeat,
+        time_budget: judge.time_budget(),
+        is_child: is_child(),
+        observer: &Terminal,
+        on_checked: &|summary, findings| {
+            print_verdict(summary, findings, directory, judge.verbose).map_err(|it| it.error)
+        },
+    };
+    work(&pipeline).map(exit_code).map_err(Failure::harness)
+}
+
+/// Returns the exit code of a run. Its status is better than its verdict after only known failures, and if the
+/// user's command under `up` is its only result and has passed.
+pub(super) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
+    match status {
+        Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),
+        Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),
+        _ => code,
+    }
+}

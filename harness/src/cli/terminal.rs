@@ -1,0 +1,37 @@
+//! Shows a single run on the terminal: its header, its messages and its verdict.
+
+use checker::Finding;
+use results::{RunDirectory, Summary};
+use store_cli::Failure;
+
+use super::{print_error, say, style};
+use crate::plan::Plan;
+use crate::run::pipeline::RunObserver;
+use crate::run::progress::status_line;
+
+/// Prints the messages of a run to standard error.
+pub(crate) struct Terminal;
+
+impl RunObserver for Terminal {
+    fn message(&self, line: &str) {
+        print_error(line);
+    }
+}
+
+pub(super) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
+    print_error(&format!("suite   {}: {}", plan.suite.suite, plan.headline()));
+    print_error(&format!("seed    {}", plan.seed));
+    print_error(&format!("repeat  {repeat}"));
+    print_error(&format!("plan    {}", directory.plan().display()));
+}
+
+pub(super) fn print_verdict(
+    summary: &Summary,
+    findings: &[Finding],
+    directory: &RunDirectory,
+    is_verbose: bool,
+) -> Result<(), Failure> {
+    status_line::clear();
+    let render = if is_verbose { results::verdict_text } else { results::brief_verdict_text };
+    say(&render(summary, findings, &directory.report_html(), style()))
+}

@@ -1,0 +1,136 @@
+//! Checks the history of a run that has ended, and writes its reports.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use checker::{Finding, History, Verdict};
+use results::{RunDirectory, RunInfo, Summary};
+use vm::Ending;
+
+use super::{Pipeline, SealOnDrop, TimeBudget, until_signal};
+use crate::cluster::tasks::spawn_blocking;
+use crate::plan::Plan;
+use crate::run::judge;
+use crate::run::progress::signals::Interrupted;
+use crate::run::progress::{Progress, status_line};
+
+impl Pipeline<'_> {
+    /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
+    pub(crate) fn check(
+        &self,
+        ending: &Ending,
+        progress: Option<Arc<Progress>>,
+    ) -> Result<Verdict> {
+        let _seal = SealOnDrop(self.directory.path(), self.observer);
+        let info = self.run_info(ending)?;
+        let (plan, directory) = (self.plan.clone(), self.directory.clone());
+        let (commands, time_budget) = (ending.command_findings.clone(), self.time_budget);
+        let check = move || {
+            match progress {
+                Some(progress) => progress.phase("checking"),
+                None => status_line::update(Duration::ZERO, || "checking".to_owned()),
+            }
+            let (history, findings) =
+                check_history(&directory, &plan, commands.as_deref(), time_budget)?;
+            anyhow::Ok((write_reports(&directory, &info, &plan, &history, &findings)?, findings))
+        };
+        // The signal with which an executor stops its runs must not discard a history that is being checked.
+        // The handlers stay installed, so it has no effect from here on.
+        let checked = if self.is_child {
+            Ok(check())
+        } else {
+            until_signal(async { spawn_blocking(check).await.context("a checker panicked") })
+        };
+        let (summary, findings) = checked.map_err(|error| self.incomplete(error))??;
+        (self.on_checked)(&summary, &findings)?;
+        match &ending.error {
+            // A violation found by then counts. A valid beginning is no verdict on the whole run.
+            Some(signal) if summary.verdict != Verdict::Invalid => {
+                let path = self.directory.path().display();
+                let text = format!(
+                    "{signal}: there is no verdict on the whole run; its files are in {path}"
+                );
+                Err(stop_error(ending, text))
+            }
+            _ => Ok(summary.verdict),
+        }
+    }
+
+    /// Describes the run for its reports. Fails if it has no history that should be checked.
+    fn run_info(&self, ending: &Ending) -> Result<RunInfo> {
+        let started = match (ending.origin, &ending.error) {
+            // After a signal, the history recorded so far is checked.
+            (Some(origin), error) if error.is_none() || ending.is_interrupted => origin,
+            // Otherwise a retry of the failed run would clear the violation.
+            (Some(origin), Some(error)) if self.has_violation(ending) => {
+                self.observer.message(&format!("note: the run did not complete: {error}"));
+                origin
+            }
+            (_, error) => {
+                let text = error.as_deref().unwrap_or("it has no history");
+                return Err(self.incomplete(stop_error(ending, text.to_owned())));
+            }
+        };
+        let plan = self.plan;
+        Ok(RunInfo {
+            suite: plan.suite.suite.clone(),
+            seed: plan.seed,
+            network_mode: ending.network_mode.clone(),
+            started,
+            repeat: self.repeat.to_owned(),
+            nodes: plan.suite.node_names(),
+            interrupted: ending.error.is_some(),
+            configuration: plan.suite.cluster.database().settings(plan),
+        })
+    }
+
+    /// Whether the history can be read and has a violation.
+    fn has_violation(&self, ending: &Ending) -> bool {
+        let commands = ending.command_findings.as_deref();
+        check_history(self.directory, self.plan, commands, self.time_budget)
+            .is_ok_and(|(_, findings)| findings.iter().any(|it| it.verdict() == Verdict::Invalid))
+    }
+
+    fn incomplete(&self, error: anyhow::Error) -> anyhow::Error {
+        status_line::clear();
+        let path = self.directory.path().display();
+        error.context(format!("the run did not complete; its files are in {path}"))
+    }
+}
+
+/// Returns `text` as an error. Callers tell an interruption from a failure by the type [`Interrupted`].
+fn stop_error(ending: &Ending, text: String) -> anyhow::Error {
+    match (ending.is_interrupted, text.starts_with("terminated")) {
+        (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
+        (true, false) => anyhow::Error::new(Interrupted("interrupted")).context(text),
+        (false, _) => anyhow::Error::msg(text),
+    }
+}
+
+/// Reads and checks the history of a run. Executes the plan's checker commands unless their findings are given.
+fn check_history(
+    directory: &RunDirectory,
+    plan: &Plan,
+    command_findings: Option<&[Finding]>,
+    time_budget: Duration,
+) -> Result<(History, Vec<Finding>)> {
+    let file = directory.history();
+    let history = judge::read_history(&file)?;
+    let timer = TimeBudget::start(time_budget);
+    let findings =
+        judge::check_with_commands(plan, command_findings, &history, &file, timer.budget());
+    Ok((history, findings))
+}
+
+/// Writes the reports of a run, and returns its summary.
+pub(crate) fn write_reports(
+    directory: &RunDirectory,
+    info: &RunInfo,
+    plan: &Plan,
+    history: &History,
+    findings: &[Finding],
+) -> Result<Summary> {
+    results::render_with_known(directory, info, history, findings, &plan.suite.known_failures)
+        .context("failed to write the report")
+}

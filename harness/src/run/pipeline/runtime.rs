@@ -1,0 +1,45 @@
+//! The runtime of a run, which ends at a signal.
+
+use anyhow::Context;
+
+use crate::cluster::tasks::block_on;
+use crate::run::progress::signals::interrupted;
+
+/// Runs `work` to its end, or until a signal arrives: then the error is an [`Interrupted`](crate::run::progress::signals::Interrupted).
+pub(crate) fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .context("failed to start the runtime")?;
+    let result = block_on(&runtime, async {
+        tokio::select! {
+            // Signal handlers are installed first: without them a signal would kill this process.
+            biased;
+            signal = interrupted() => Err(signal),
+            result = work => result,
+        }
+    });
+    // Checkers on blocking threads cannot be cancelled. They end with the process, so this does not
+    // wait for them.
+    runtime.shutdown_background();
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use nix::sys::signal::{Signal, raise};
+
+    use super::*;
+
+    #[test]
+    fn a_signal_ends_a_checker_that_never_returns() {
+        let (_held, never) = std::sync::mpsc::channel::<()>();
+        let result = until_signal(async {
+            let checker = tokio::task::spawn_blocking(move || never.recv());
+            raise(Signal::SIGTERM)?;
+            Ok(checker.await?)
+        });
+        assert_eq!(result.expect_err("the signal must end the wait").to_string(), "terminated");
+    }
+}

@@ -1,0 +1,102 @@
+//! Runs the cluster of a plan in a virtual machine that records it, or replays such a recording.
+//!
+//! The history is checked outside of the guest, by [`Pipeline::check`](crate::run::pipeline::Pipeline::check).
+
+use std::time::Duration;
+
+use anyhow::Result;
+use results::{RunDirectory, printable};
+use vm::{Ending, Recording, StopPoint, Tools};
+
+use super::executor::{signal_count, watch_signals};
+use crate::cluster::network_mode::NetworkMode;
+use crate::plan::Plan;
+use crate::run::judge;
+use crate::run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
+use crate::run::progress::{Progress, status_line};
+
+/// The guest time that a run may take besides its phases.
+const HANG_MARGIN: Duration = Duration::from_mins(30);
+
+struct GuestConsole<'a>(&'a dyn RunObserver);
+
+impl vm::Console for GuestConsole<'_> {
+    fn print(&self, line: &str) {
+        self.0.message(line);
+    }
+
+    fn status(&self, silence: Duration, text: &str) {
+        status_line::update(silence, || printable::for_log(text, false));
+    }
+
+    fn signal_count(&self) -> u8 {
+        signal_count()
+    }
+}
+
+/// Runs the cluster in a guest. Fails only if the run cannot be set up.
+pub(crate) fn record(
+    plan: &Plan,
+    directory: &RunDirectory,
+    network_mode: NetworkMode,
+    observer: &dyn RunObserver,
+) -> Result<Ending> {
+    setup::prepare(plan, observer)?;
+    let mut options = plan.suite.record.clone().unwrap_or_default();
+    // The guest resolves the plan's references again.
+    let text = crate::plan::references::to_yaml(plan)?;
+    options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
+    let run = vm::Run {
+        directory: directory.path(),
+        arguments: if network_mode == NetworkMode::Relays {
+            vec!["--relays".to_owned()]
+        } else {
+            Vec::new()
+        },
+        options,
+        timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
+    };
+    Ok(conclude(
+        watch_signals().and_then(|()| Tools::find()?.record(&run, &GuestConsole(observer))),
+    ))
+}
+
+/// Replays `recording` into `directory`, and waits for a debugger at `stop`.
+pub(crate) fn replay(
+    recording: &Recording,
+    directory: &RunDirectory,
+    stop: Option<StopPoint>,
+    observer: &dyn RunObserver,
+) -> Ending {
+    conclude(
+        watch_signals()
+            .and_then(|()| recording.replay(directory.path(), stop, &GuestConsole(observer))),
+    )
+}
+
+fn conclude(result: Result<Ending>) -> Ending {
+    let mut ending = result.unwrap_or_else(|error| Ending {
+        error: Some(without_repeated_causes(&error)),
+        ..Ending::default()
+    });
+    // No command of a recording runs outside its guest.
+    ending.command_findings.get_or_insert_default();
+    ending
+}
+
+/// Runs the cluster and the plan's checker commands, inside the guest.
+pub(crate) fn run_in_guest(
+    plan: &Plan,
+    directory: &RunDirectory,
+    network_mode: NetworkMode,
+) -> Result<()> {
+    let network_mode = format!("{} in QEMU", network_mode.enter()?.network_mode);
+    let mut ending =
+        run_cluster(plan, directory, network_mode, &Progress::new(plan.faults.len()), None);
+    // They may read files that the run has written, which exist only here.
+    if ending.origin.is_some() && !judge::commands(plan).is_empty() {
+        let history = judge::read_history(&directory.history())?;
+        ending.command_findings = Some(judge::run_commands(plan, &history, &directory.history()));
+    }
+    vm::guest::finish(&ending)
+}
