@@ -5,12 +5,10 @@ use std::sync::LazyLock;
 use clap::Args;
 use store_cli::Failure;
 
+use super::help::FAULT_NAME_WIDTH;
 use super::{say, style};
 use crate::faults::registry::{self, Registered};
 use crate::plan::fault::{Entry, Parameter};
-
-/// Width of the column of names.
-const INDENT: usize = 17;
 
 /// The beginning of the page `docs/reference/faults.md`.
 const PREFACE: &str = "\
@@ -88,16 +86,6 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Returns a list of all faults with one sentence each, for `schism run --help`.
-pub(crate) fn summary() -> String {
-    let line = |fault: &Registered| {
-        let first = fault.manual.what.split('.').next().unwrap_or_default();
-        style().wrap(&format!("  {:<INDENT$}", fault.name), first)
-    };
-    let lines: String = registry::all().map(line).collect();
-    format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
-}
-
 fn described(entry: &Entry) -> String {
     let mut text = paragraph(name(entry), entry.what);
     text.extend(requirements(entry).map(|it| paragraph("", &it)));
@@ -110,12 +98,12 @@ fn described(entry: &Entry) -> String {
         return text;
     }
     text += &paragraph("", &format!("evidence: {}", entry.evidence));
-    text + &format!("{:INDENT$}- {}\n", "", entry.example)
+    text + &format!("{:FAULT_NAME_WIDTH$}- {}\n", "", entry.example)
 }
 
 /// Wraps `text`, with `head` at the beginning of the first line.
 fn paragraph(head: &str, text: &str) -> String {
-    style().wrap(&format!("{head:<INDENT$}"), text)
+    style().wrap(&format!("{head:<FAULT_NAME_WIDTH$}"), text)
 }
 
 /// Returns the page `docs/reference/faults.md`.

@@ -1,8 +1,15 @@
-//! The top-level `--help`, which groups commands by task. Clap has only one heading for them.
+//! The generated parts of `--help`: the groups of commands, the list of faults, and where the manual is.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
 use clap::Command;
+
+use super::style;
+use crate::faults::registry::{self, Registered};
+
+/// Width of the column of names in lists of faults.
+pub(crate) const FAULT_NAME_WIDTH: usize = 17;
 
 /// All visible commands, the most used first.
 const GROUPS: [(&str, &[&str]); 8] = [
@@ -16,7 +23,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Set up tools", &["adapter", "schema", "completions", "man"]),
 ];
 
-/// Replaces the list of commands in the help of `root`.
+/// Replaces the list of commands in the help of `root`, because clap has only one heading for them.
 pub(super) fn grouped(root: Command) -> Command {
     let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
     let mut list = String::new();
@@ -33,4 +40,29 @@ pub(super) fn grouped(root: Command) -> Command {
          {header}Options:{header:#}\n{{options}}{{after-help}}"
     );
     root.help_template(template)
+}
+
+/// Returns a list of all faults with one sentence each, for `schism run --help`.
+pub(crate) fn fault_summary() -> String {
+    let line = |fault: &Registered| {
+        let first = fault.manual.what.split('.').next().unwrap_or_default();
+        style().wrap(&format!("  {:<FAULT_NAME_WIDTH$}", fault.name), first)
+    };
+    let lines: String = registry::all().map(line).collect();
+    format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
+}
+
+/// Says where the first page of the manual is.
+pub(super) fn manual_location() -> String {
+    let program = std::env::current_exe().unwrap_or_default();
+    let beside = program.parent().unwrap_or(&program);
+    // The places of an archive, of a wheel, and of the source that it was built from.
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
+    let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());
+    let page = root.and_then(|it| it.join("README.md").canonicalize().ok());
+    page.map_or_else(
+        || "README.md and docs/ in the source of schism".to_owned(),
+        |it| it.display().to_string(),
+    )
 }

@@ -185,7 +185,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         directory.display(),
         client.files[0].0,
         client.files[1].0,
-        super::manual::location(),
+        super::help::manual_location(),
     ))?;
     Ok(0)
 }

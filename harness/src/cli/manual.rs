@@ -1,4 +1,4 @@
-//! Finds the manual. `schism completions` and `schism man` generate shell completions and man pages.
+//! `schism completions` and `schism man` generate shell completions and man pages.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -29,21 +29,6 @@ pub(crate) struct ManArguments {
     /// Directory for the pages: one for `schism`, and one for each command
     #[arg(value_name = "DIR")]
     directory: PathBuf,
-}
-
-/// Says where the first page of the manual is.
-pub(super) fn location() -> String {
-    let program = std::env::current_exe().unwrap_or_default();
-    let beside = program.parent().unwrap_or(&program);
-    // The places of an archive, of a wheel, and of the source that it was built from.
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
-    let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());
-    let page = root.and_then(|it| it.join("README.md").canonicalize().ok());
-    page.map_or_else(
-        || "README.md and docs/ in the source of schism".to_owned(),
-        |it| it.display().to_string(),
-    )
 }
 
 /// Prints the completion script for a shell.

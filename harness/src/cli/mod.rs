@@ -13,10 +13,12 @@ mod bundle;
 mod check;
 mod check_options;
 mod compare;
+mod comparison;
 mod compose;
 mod console;
 mod contain;
 mod crash_points;
+mod crash_sandbox;
 mod doctor;
 mod execution;
 mod explore;
@@ -51,24 +53,25 @@ mod shrink;
 mod single_run;
 mod snapshot;
 mod store_host;
+mod suites;
 mod sweep;
 mod targets;
 mod terminal;
 mod variables;
 mod withhold;
+mod withhold_command;
 mod workloads;
 
 use std::panic::catch_unwind;
 
 use clap::error::ErrorKind::{InvalidSubcommand, InvalidValue, UnknownArgument};
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use sandbox::isolation::container;
-use store_cli::{Failure, HARNESS_FAILED, WRONG_USAGE};
+use store_cli::{HARNESS_FAILED, WRONG_USAGE};
 
 use self::console::{print_error, say, say_verbatim, style};
 use self::failure::{exit_code, failure_text};
 use self::invocation::{command_line, command_name, default_runs};
-use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 use crate::targets::bundled::node_hooks::NodeHooks;
 
 /// Jepsen-style testing: run a cluster under faults and check its history
@@ -128,7 +131,7 @@ enum Command {
     /// Browse, filter and compare runs in a web browser
     Serve(serve::ServeArguments),
     /// List the embedded suites, or print one as a template
-    Suites(SuitesArguments),
+    Suites(suites::SuitesArguments),
     /// Print the JSON schema of suites, for editors
     #[command(after_help = schema::EXAMPLE)]
     Schema,
@@ -169,18 +172,10 @@ enum Command {
     CrashWorker,
     /// Keep secrets out of the results of a command that was killed
     #[command(hide = true)]
-    Withhold(withhold::WithholdArguments),
+    Withhold(withhold_command::WithholdArguments),
     /// Run in the virtual machine of a recording (internal)
     #[command(name = vm::guest::COMMAND, hide = true)]
     Guest(guest::GuestArguments),
-}
-
-/// Arguments of `schism suites`
-#[derive(Debug, Args)]
-#[command(after_help = "Example:\n  schism suites smoke > mine.yaml && schism run mine.yaml")]
-struct SuitesArguments {
-    /// Print this suite instead of the list
-    name: Option<String>,
 }
 
 /// Runs the command line, and returns the exit code.
@@ -214,7 +209,7 @@ fn run_command_line() -> u8 {
     console::respect_dumb_terminal();
     store_cli::set_host(&store_host::StoreHost);
     let matches = help::grouped(Arguments::command())
-        .after_help(format!("{EXIT_CODES}\nManual: {}", manual::location()))
+        .after_help(format!("{EXIT_CODES}\nManual: {}", help::manual_location()))
         .try_get_matches();
     let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
         Ok(arguments) => arguments,
@@ -268,7 +263,7 @@ fn run_command_line() -> u8 {
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Logs(arguments)) => logs::logs(&arguments),
         Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
-        Some(Command::Withhold(arguments)) => withhold::withhold(&arguments),
+        Some(Command::Withhold(arguments)) => withhold_command::withhold(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
         Some(Command::Bench(arguments)) => bench::bench(&arguments),
         Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),
@@ -276,7 +271,7 @@ fn run_command_line() -> u8 {
         Some(Command::Check(arguments)) => check::check(&arguments),
         Some(Command::Report(arguments)) => report::report(&arguments),
         Some(Command::Serve(arguments)) => serve::serve(&arguments),
-        Some(Command::Suites(arguments)) => suites(&arguments),
+        Some(Command::Suites(arguments)) => suites::suites(&arguments),
         Some(Command::Schema) => schema::schema(),
         Some(Command::Targets(arguments)) => targets::targets(&arguments),
         Some(Command::Adapter(arguments)) => adapter::adapter(&arguments),
@@ -302,32 +297,13 @@ fn run_command_line() -> u8 {
     })
 }
 
-fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
-    if let Some(name) = &arguments.name {
-        let known = || EMBEDDED.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
-        let embedded = Embedded::named(name).ok_or_else(|| {
-            Failure::usage(anyhow::anyhow!(
-                "there is no embedded suite {name:?}; there are {}",
-                known()
-            ))
-        })?;
-        say(embedded.text.trim_end())?;
-        return Ok(0);
-    }
-    for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
-        let suite = Suite::parse(embedded.name, embedded.text);
-        let about = suite.map_or_default(|suite| suite.about);
-        let name = embedded.name;
-        say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
-    }
-    Ok(0)
-}
-
 #[cfg(test)]
 mod conventions;
 
 #[cfg(test)]
 mod tests {
+    use store_cli::Failure;
+
     use super::*;
 
     #[test]

@@ -33,7 +33,7 @@ pub(super) struct ExactArguments {
 }
 
 /// Replays the recording of `original` into a new directory below `runs`.
-pub(super) fn replay(
+pub(super) fn replay_exactly(
     original: &Path,
     runs: &Path,
     arguments: &ExactArguments,

@@ -12,8 +12,9 @@ use store_cli::Failure;
 use super::check_options::JudgeArguments;
 use super::execution::{Execution, conclude};
 use super::invocation::{command_name, runs_option};
-use super::recording::ExactArguments;
-use super::reproduction::{Reproduction, Unpack};
+use super::recording::{ExactArguments, replay_exactly};
+use super::reproduction::replay::check_state;
+use super::reproduction::{Kind, Reproduction, Unpack, missing_state};
 use super::result::{Reporter, ResultOptions};
 use super::single_run::{create_directory, execute};
 use super::snapshot::{Origin, SnapshotOptions};
@@ -35,19 +36,19 @@ pub(crate) struct ReplayArguments {
     plan: PathBuf,
     /// Directory for the new runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
-    pub(super) runs: PathBuf,
+    runs: PathBuf,
     /// Capture the traffic of each node, in pcap/ of the run directory
     #[arg(long)]
     pcap: bool,
     /// Run in QEMU, and keep a recording for --exact
     #[arg(long)]
-    pub(super) record: bool,
+    record: bool,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
     network_mode: NetworkMode,
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
-    pub(super) times: u16,
+    times: u16,
     /// How often the bug has shown before, such as 1/14; says what valid runs prove
     #[arg(long, value_name = "SHOWN/RUNS")]
     rate: Option<BugRate>,
@@ -57,9 +58,9 @@ pub(crate) struct ReplayArguments {
     #[command(flatten)]
     execution: Execution,
     #[command(flatten)]
-    pub(super) judge: JudgeArguments,
+    judge: JudgeArguments,
     #[command(flatten)]
-    pub(super) exact: ExactArguments,
+    exact: ExactArguments,
     #[command(flatten)]
     result: ResultOptions,
     #[command(flatten)]
@@ -72,14 +73,43 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         "replay",
         &arguments.runs,
         arguments.snapshot.after(origin, |reporter| {
-            Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?
-                .replay(arguments, reporter)
+            let reproduction = Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?;
+            replay_reproduction(&reproduction, arguments, reporter)
         }),
     )
 }
 
+/// Replays `reproduction` in the way that its kind and the options ask for.
+fn replay_reproduction(
+    reproduction: &Reproduction,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    match &reproduction.kind {
+        Kind::CrashState(None) => Err(missing_state()),
+        Kind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
+            Err(Failure::usage(anyhow!("--record and --exact need a run, not a crash state")))
+        }
+        Kind::CrashState(Some(state)) => {
+            let finding = check_state(reproduction, state, arguments.times)?;
+            say(&format!("Verdict {}", finding.verdict()))?;
+            reproduction.add_case(&[finding], reporter).map(exit_code)
+        }
+        Kind::Plan | Kind::Recording if arguments.exact.exact => {
+            let runs = reproduction.resolve(&arguments.runs)?;
+            let _entered = reproduction.enter()?;
+            replay_exactly(&reproduction.path, &runs, &arguments.exact, arguments.judge, reporter)
+        }
+        Kind::Recording => {
+            print_error("note: this runs the plan again; --exact replays the recording");
+            replay_plan(reproduction, arguments, reporter)
+        }
+        Kind::Plan => replay_plan(reproduction, arguments, reporter),
+    }
+}
+
 /// Runs the plan of `reproduction` again.
-pub(super) fn replay_plan(
+fn replay_plan(
     reproduction: &Reproduction,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,

@@ -16,14 +16,14 @@ use super::run_options::RunOptions;
 use super::single_run::{create_directory, execute, plan_text, with_known_failures};
 use super::snapshot::{Origin, SnapshotOptions};
 use super::terminal::Terminal;
-use super::{faults, github, network, say};
+use super::{github, help, network, say};
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::run::pipeline::setup;
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]
-#[command(after_help = faults::summary())]
+#[command(after_help = help::fault_summary())]
 pub(crate) struct RunArguments {
     #[command(flatten)]
     options: RunOptions,

@@ -1,31 +1,13 @@
-//! Keeps secrets out of results. `schism withhold` does so for a command that was killed before it could.
+//! Keeps secrets out of results.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use clap::Args;
 use results::artifact;
 use store_cli::Failure;
 
 use super::print_error;
-
-/// Arguments of `schism withhold`
-#[derive(Debug, Args)]
-pub(crate) struct WithholdArguments {
-    /// Directory that is about to be uploaded
-    results: PathBuf,
-    /// Directory for runs, below which withheld files are kept
-    #[arg(long, value_name = "DIR", default_value = "runs")]
-    runs: PathBuf,
-    /// Only mask logs and reports
-    #[arg(long)]
-    include_secrets: bool,
-}
-
-pub(crate) fn withhold(arguments: &WithholdArguments) -> Result<u8, Failure> {
-    protect_results(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
-}
 
 /// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
 pub(super) fn protect_results(

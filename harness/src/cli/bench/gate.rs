@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
 use checker::{Ruling, Undecided};
+use clap::Args;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory as _};
 use itertools::Itertools as _;
 use results::batch::Run;
 use results::bench::{Gate, Step};
@@ -16,7 +16,7 @@ use store_cli::Failure;
 use super::{BenchArguments, NO_THRESHOLDS, Prepared, case, interruption, machine};
 use crate::cli::execution::Execution;
 use crate::cli::result::{Reporter, ResultOptions, refuse_known_gaps};
-use crate::cli::{Arguments, exit_code, print_error, say, style};
+use crate::cli::{exit_code, print_error, say, style};
 use crate::plan::bench::{Benchmark, Pace};
 use crate::trials::Seeds;
 use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
@@ -188,7 +188,8 @@ fn turns(
 
 /// Returns the options on this command line that describe the load and the servers.
 fn forwarded_options() -> Result<Vec<OsString>> {
-    let command = Arguments::command();
+    let bench = BenchArguments::augment_args(clap::Command::new("bench"));
+    let command = clap::Command::new("schism").subcommand(bench);
     let matches = command.clone().try_get_matches()?;
     let (bench, matches) = command
         .find_subcommand("bench")

@@ -12,12 +12,14 @@ use crash::{Commands, Fault, Options, SubjectSpec};
 use sandbox::disk::recording::Model;
 use store_cli::Failure;
 
-pub(super) use self::recorded::{enter_sandbox, failure, worker};
+pub(super) use self::recorded::worker;
+use super::crash_sandbox::enter_sandbox;
 use super::execution::Execution;
 use super::input::{load_suite, suite_text};
 use super::result::{Reporter, ResultOptions, WaiveOption};
-use super::snapshot::{Form, Origin, SnapshotOptions};
+use super::snapshot::{Origin, SnapshotOptions};
 use super::{command_name, print_error};
+use crate::cli::result::Form;
 use crate::cluster::network_mode::NetworkMode;
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
@@ -250,7 +252,7 @@ fn test_commands(
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
     options.waivers.extend_from_slice(&commands.waive);
-    recorded::enter_sandbox(None)?;
+    enter_sandbox(None)?;
     let executor = arguments.execution.executor(NetworkMode::default())?;
     options.jobs = executor.jobs.unwrap_or(options.jobs);
     let code = recorded::search(arguments, &executor, options, reporter, &|seed| {
@@ -278,7 +280,7 @@ fn test_server(
     let live_reason =
         if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
     if live_reason.is_none() {
-        recorded::enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
+        enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
     }
     let executor = arguments.execution.executor(NetworkMode::default())?;
     // A server spends part of each check waiting.

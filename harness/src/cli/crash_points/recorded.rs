@@ -2,51 +2,15 @@
 
 use anyhow::Result;
 use checker::Verdict;
-use crash::{Monitor, Options, Search, SubjectSpec, UsageError};
+use crash::{Monitor, Options, Search, SubjectSpec};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
+use crate::cli::crash_sandbox::failure;
 use crate::cli::result::Reporter;
-use crate::cli::terminal::Terminal;
 use crate::cli::{command_line, exit_code, print_error, say, style};
-use crate::cluster::network_mode::NetworkMode;
-use crate::plan::Plan;
-use crate::plan::references::require_secrets;
-use crate::run::pipeline::setup;
-use crate::run::progress::status_line;
 use crate::trials::crash_points::server;
-use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
-
-impl Monitor for Executor {
-    fn is_stopped(&self) -> bool {
-        self.stopped().is_some()
-    }
-
-    fn show_status(&self, status: &dyn Fn() -> String) {
-        status_line::update(LOG_INTERVAL, status);
-    }
-
-    fn note(&self, text: &str) {
-        print_error(text);
-    }
-}
-
-pub(in crate::cli) fn failure(error: anyhow::Error) -> Failure {
-    if error.is::<UsageError>() { Failure::usage(error) } else { Failure::harness(error) }
-}
-
-/// Builds the target if there is one, and enters a sandbox.
-pub(in crate::cli) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
-    match plan {
-        Some(plan) => {
-            require_secrets(&plan.suite).map_err(Failure::usage)?;
-            setup::enter(plan, NetworkMode::Namespaces, &Terminal)
-                .map(drop)
-                .map_err(Failure::harness)
-        }
-        None => NetworkMode::Namespaces.enter().map(drop).map_err(Failure::harness),
-    }
-}
+use crate::trials::executor::{Executor, Stop};
 
 /// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
 pub(super) fn search(

@@ -1,5 +1,6 @@
 //! `schism up`, `ctl` and `exec`: a cluster that stays up while the user injects its faults.
 
+mod attach;
 mod client;
 mod ctl;
 mod exec;

@@ -19,8 +19,8 @@ use results::{RunDirectory, shell_word};
 use sandbox::isolation::attach::{Background, NetworkAccess};
 use store_cli::{Failure, HARNESS_FAILED};
 
+use super::attach::{command_or_shell, run_attached};
 use super::client::Client;
-use super::exec::{command_or_shell, run_attached};
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
 use crate::cli::check_options::JudgeArguments;

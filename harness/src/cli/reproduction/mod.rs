@@ -1,16 +1,17 @@
 //! What `replay`, `report`, `check`, `shrink` and `bundle` take: a plan, a crash state or a recording.
 //!
-//! Each may be a directory, an unpacked bundle or an archive. Only this module tells them apart.
+//! Each may be a directory, an unpacked bundle or an archive.
 
 mod files;
 mod open;
 mod recheck;
-mod replay;
+pub(super) mod replay;
 
 use std::env;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
+use checker::{Finding, Verdict};
 use crash::{SavedState, SubjectSpec};
 use results::artifact::complete_copy;
 use results::{Bundle, RunDirectory, shell_word};
@@ -20,19 +21,20 @@ use tempfile::TempDir;
 pub(super) use self::open::Unpack;
 use super::command_name;
 use super::input::read_plan;
+use super::result::Reporter;
 use crate::plan::Plan;
 
 pub(super) struct Reproduction {
-    kind: Kind,
+    pub(crate) kind: Kind,
     /// A plan file, or the directory of a run or crash state.
-    path: PathBuf,
+    pub(crate) path: PathBuf,
     /// The top of its unpacked bundle.
     bundle: Option<PathBuf>,
     /// Removes an unpacked archive when dropped.
     _temporary: Option<TempDir>,
 }
 
-enum Kind {
+pub(crate) enum Kind {
     /// A plan, alone or with its run. A replay repeats its faults.
     Plan,
     /// The files that a crash has left. A replay starts the program on a copy. `None` if its bundle lacks them.
@@ -108,6 +110,22 @@ impl Reproduction {
         format!("{} replay {argument}", command_name())
     }
 
+    /// Adds `findings` that have no run directory to the command's result, and returns their verdict.
+    pub(in crate::cli) fn add_case(
+        &self,
+        findings: &[Finding],
+        reporter: &mut Reporter,
+    ) -> Result<Verdict, Failure> {
+        let (suite, _) = self.suite_and_seed()?;
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
+        let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
+        case.explain_findings(findings);
+        reporter.collect(findings, None, false);
+        case.repeat = self.replay_command();
+        reporter.add(case);
+        Ok(verdict)
+    }
+
     /// Returns the name of the suite, and the seed.
     pub(super) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let Kind::CrashState(Some(state)) = &self.kind {
@@ -166,11 +184,11 @@ impl Reproduction {
     }
 }
 
-fn parse_saved(plan: &str) -> Result<Plan, Failure> {
+pub(crate) fn parse_saved(plan: &str) -> Result<Plan, Failure> {
     Plan::parse("the saved plan", plan).map_err(Failure::usage)
 }
 
-fn missing_state() -> Failure {
+pub(crate) fn missing_state() -> Failure {
     Failure::usage(anyhow!(
         "this crash state lacks its crashed files, which earlier releases left out of bundles; pack the original \
          cause directory again"

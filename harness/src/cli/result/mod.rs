@@ -9,11 +9,13 @@
 //!
 //! *Invariant*: the result is never better than the exit code of that work, whichever cases it has added.
 
+mod collected;
 mod options;
 mod output;
 mod reporter;
 mod waive;
 
+pub(super) use self::collected::{Collected, Form};
 pub(super) use self::options::{ResultOptions, record_wrong_usage};
 pub(super) use self::output::{Output, conclusion_code};
 pub(super) use self::reporter::Reporter;

@@ -12,8 +12,7 @@ use results::known::KnownOutcome;
 use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
-use super::{Output, ResultOptions};
-use crate::cli::snapshot::Collected;
+use super::{Collected, Output, ResultOptions};
 use crate::cli::{command_line, console, exit_code, github, invocation, print_error, say, style};
 use crate::run::pipeline::without_repeated_causes;
 use crate::run::progress::signals::Interrupted;

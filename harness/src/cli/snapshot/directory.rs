@@ -18,8 +18,8 @@ use store_cli::{Failure, WRONG_USAGE};
 use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
-use super::{Collected, Origin, SnapshotOptions};
-use crate::cli::result::Reporter;
+use super::{Origin, SnapshotOptions};
+use crate::cli::result::{Collected, Reporter};
 use crate::cli::{exit_code, print_error};
 use crate::trials::executor::{read_results, signal_count};
 

@@ -8,16 +8,14 @@ mod file;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use checker::{Finding, Ruling, Verdict};
-use clap::{Args, ValueEnum};
-use results::Snapshot;
+use checker::{Ruling, Verdict};
+use clap::Args;
 use results::batch::{Run, Status};
-use results::known::KnownOutcome;
 use store_cli::{Failure, WRONG_USAGE};
 
 pub(crate) use self::directory::SnapshotDirectory;
 use self::file::SnapshotFile;
-use super::result::Reporter;
+use super::result::{Collected, Form, Reporter};
 use super::{console, exit_code, print_error};
 use crate::trials::executor::signal_count;
 
@@ -36,51 +34,11 @@ pub(crate) struct SnapshotOptions {
     pub(crate) snapshot_form: Option<Form>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Form {
-    Full,
-    Outline,
-}
-
 /// Where a command's findings come from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Origin {
     Recorded,
     Live,
-}
-
-/// The findings of all runs or histories of a command.
-#[derive(Default)]
-pub(crate) struct Collected {
-    findings: Vec<Finding>,
-    known: Option<KnownOutcome>,
-    pub(crate) is_incomplete: bool,
-}
-
-impl Collected {
-    pub(crate) fn add(&mut self, findings: &[Finding], known: Option<&KnownOutcome>) {
-        self.findings.extend_from_slice(findings);
-        match (&mut self.known, known) {
-            (Some(all), Some(known)) => all.merge(known),
-            (None, _) => self.known = known.cloned(),
-            (Some(_), None) => {}
-        }
-    }
-
-    /// Known failures have reported their own gaps.
-    fn not_checked(&self) -> Vec<String> {
-        match &self.known {
-            Some(known) => Snapshot::not_checked(&known.unlisted(&self.findings)),
-            None => Snapshot::not_checked(&self.findings),
-        }
-    }
-
-    fn snapshot(&self, form: Form) -> Snapshot {
-        match form {
-            Form::Full => Snapshot::full(&self.findings),
-            Form::Outline => Snapshot::outline_with_known(&self.findings, self.known.as_ref()),
-        }
-    }
 }
 
 /// The result of comparing one snapshot.

@@ -4,6 +4,7 @@
 //! rewound, so there each state gets a [`live`] run.
 
 pub(crate) mod live;
+mod monitor;
 mod reader;
 mod recording;
 pub(crate) mod server;

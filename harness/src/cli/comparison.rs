@@ -1,0 +1,94 @@
+//! Formats the comparison of two sides, for `schism compare` and `schism serve`.
+
+use checker::{Ruling, Verdict, WaiverSyntax};
+use itertools::Itertools as _;
+use results::{Style, align_columns, gaps};
+
+use crate::trials::compare::{Change, Comparison, FigureChange, PropertyChange, Quantity};
+
+/// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
+pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
+    let mut text = format!("{}\n", headline(comparison, ruling));
+    if !comparison.promises.is_empty() {
+        let head = ["violated property", "before", "after", ""].map(str::to_owned);
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.promises.iter().map(promise_row)).collect();
+        let examples =
+            comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
+        text.push('\n');
+        for (line, example) in
+            align_columns("", &rows, 1..3).lines().zip([String::new()].into_iter().chain(examples))
+        {
+            text.extend([line, "\n", &example]);
+        }
+    }
+    if !comparison.figures.is_empty() {
+        let head =
+            ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
+        let rows: Vec<_> =
+            [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
+        text.extend(["\n", &align_columns("", &rows, 1..3)]);
+    }
+    text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
+}
+
+/// Formats the result in a sentence.
+pub(super) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
+    let result = match ruling.verdict() {
+        Verdict::Invalid => "Worse".to_owned(),
+        Verdict::Unknown => {
+            let reasons = ruling.undecided.iter().map(|it| it.reason.name().replace('-', " "));
+            format!("Unknown: {}", reasons.unique().join(", "))
+        }
+        Verdict::Valid if comparison.worst() == Change::Better => "Better".to_owned(),
+        Verdict::Valid => "No difference found".to_owned(),
+    };
+    let [before, after] = comparison.runs;
+    format!("{result} (runs: {before} before, {after} after).")
+}
+
+/// Formats the result in a sentence, followed by a line for each gap.
+pub(super) fn summary(comparison: &Comparison) -> String {
+    let ruling = comparison.ruling(&[]);
+    let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
+    let omissions = ruling.not_checked.iter().map(|it| format!("Not checked: {it}."));
+    [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
+}
+
+fn promise_row(
+    PropertyChange { promise, broken, runs, change, .. }: &PropertyChange,
+) -> [String; 4] {
+    let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
+    let change = match change {
+        Change::None => "",
+        Change::Better => "violated less often",
+        Change::Unclear => "not significant",
+        Change::Worse => "violated more often",
+    };
+    [promise.replace('\n', " "), before, after, change.to_owned()]
+}
+
+/// Formats the name of a figure, and its medians before and after.
+pub(super) fn figure_cells(of: &FigureChange) -> [String; 3] {
+    let name = format!("{} {}", of.figure.of, of.figure.quantity);
+    let [before, after] = of.medians.map(|value| match of.figure.quantity {
+        Quantity::Throughput => format!("{value:.0}"),
+        Quantity::Answered => format!("{value:.1} %"),
+        Quantity::Median | Quantity::P99 => format!("{:.2} ms", value / 1e3),
+    });
+    [name, before, after]
+}
+
+fn figure_row(of: &FigureChange) -> [String; 5] {
+    let [name, before, after] = figure_cells(of);
+    let ratio = of.ratio.map_or_else(String::new, |ratio| {
+        format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
+    });
+    let change = match of.change {
+        Change::Worse => "worse",
+        Change::Better => "better",
+        Change::Unclear => "not significant",
+        Change::None => "",
+    };
+    [name, before, after, ratio, change.to_owned()]
+}

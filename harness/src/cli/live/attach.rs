@@ -1,0 +1,65 @@
+//! Runs a user's command in the network of a running cluster, for `schism exec` and `schism up`.
+
+use std::env;
+use std::ffi::OsString;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+use std::process::Command;
+
+use itertools::Itertools as _;
+use sandbox::clock::find_program;
+use sandbox::isolation::attach;
+use store_cli::Failure;
+
+use super::client::{CLUSTER_VARIABLE, Client};
+use super::sockets::DIRECTORY_VARIABLE;
+use crate::run::nemesis::control::Attachment;
+
+pub(super) fn command_or_shell(words: &[OsString]) -> Command {
+    let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());
+    let mut command = Command::new(words.first().cloned().unwrap_or_else(shell));
+    command.args(words.iter().skip(1));
+    command
+}
+
+/// Runs `command` until it exits or `connection` closes.
+pub(super) fn run_attached(
+    command: &mut Command,
+    client: &Client,
+    attachment: &Attachment,
+    connection: &UnixStream,
+) -> Result<attach::Exit, Failure> {
+    command.env(CLUSTER_VARIABLE, &client.name).env(DIRECTORY_VARIABLE, &client.sockets.path);
+    command.envs(path_with_this_program().map(|path| ("PATH", path)));
+    command.envs(&attachment.connection).envs(&attachment.exported);
+    set_node_variables(command, attachment);
+    attach::run(command, attachment.network.as_ref(), connection.as_fd()).map_err(Failure::harness)
+}
+
+fn set_node_variables(command: &mut Command, attachment: &Attachment) {
+    let Attachment { nodes, serving, run_directory, .. } = attachment;
+    for (name, address) in nodes {
+        let name = name.to_ascii_uppercase().replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+        // A Compose service may have a name such as `cluster`.
+        if !["CLUSTER", "SOCKETS", "RUN", "LOG"].contains(&name.as_str()) {
+            command.env(format!("SCHISM_{name}"), address.to_string());
+        }
+        command.env(format!("SCHISM_{name}_HOST"), address.ip().to_string());
+        command.env(format!("SCHISM_{name}_PORT"), address.port().to_string());
+    }
+    let serving = nodes.iter().filter(|(name, _)| serving.contains(name));
+    command.env("SCHISM_NODE_NAMES", serving.clone().map(|(name, _)| name).join(","));
+    command.env("SCHISM_NODES", serving.map(|(_, address)| address).join(","));
+    command.env("SCHISM_RUN_DIRECTORY", run_directory);
+}
+
+/// Returns a `PATH` on which `schism` is this program, unless it is already.
+fn path_with_this_program() -> Option<OsString> {
+    let own = env::current_exe().ok()?;
+    let found = find_program(own.file_name()?).and_then(|it| it.canonicalize().ok());
+    if found.as_ref() == Some(&own) {
+        return None;
+    }
+    let path = env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
+    env::join_paths(std::iter::once(own.parent()?.to_owned()).chain(env::split_paths(&path))).ok()
+}

@@ -1,0 +1,46 @@
+//! The findings of a command, collected for `--snapshot`.
+
+use checker::Finding;
+use clap::ValueEnum;
+use results::Snapshot;
+use results::known::KnownOutcome;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Form {
+    Full,
+    Outline,
+}
+
+/// The findings of all runs or histories of a command.
+#[derive(Default)]
+pub(crate) struct Collected {
+    pub(crate) findings: Vec<Finding>,
+    known: Option<KnownOutcome>,
+    pub(crate) is_incomplete: bool,
+}
+
+impl Collected {
+    pub(crate) fn add(&mut self, findings: &[Finding], known: Option<&KnownOutcome>) {
+        self.findings.extend_from_slice(findings);
+        match (&mut self.known, known) {
+            (Some(all), Some(known)) => all.merge(known),
+            (None, _) => self.known = known.cloned(),
+            (Some(_), None) => {}
+        }
+    }
+
+    /// Known failures have reported their own gaps.
+    pub(crate) fn not_checked(&self) -> Vec<String> {
+        match &self.known {
+            Some(known) => Snapshot::not_checked(&known.unlisted(&self.findings)),
+            None => Snapshot::not_checked(&self.findings),
+        }
+    }
+
+    pub(crate) fn snapshot(&self, form: Form) -> Snapshot {
+        match form {
+            Form::Full => Snapshot::full(&self.findings),
+            Form::Outline => Snapshot::outline_with_known(&self.findings, self.known.as_ref()),
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! `schism suites`: lists the embedded suites, or prints one.
+
+use clap::Args;
+use store_cli::Failure;
+
+use super::{say, style};
+use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
+
+/// Arguments of `schism suites`
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  schism suites smoke > mine.yaml && schism run mine.yaml")]
+pub(crate) struct SuitesArguments {
+    /// Print this suite instead of the list
+    name: Option<String>,
+}
+
+pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
+    if let Some(name) = &arguments.name {
+        let known = || EMBEDDED.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
+        let embedded = Embedded::named(name).ok_or_else(|| {
+            Failure::usage(anyhow::anyhow!(
+                "there is no embedded suite {name:?}; there are {}",
+                known()
+            ))
+        })?;
+        say(embedded.text.trim_end())?;
+        return Ok(0);
+    }
+    for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
+        let suite = Suite::parse(embedded.name, embedded.text);
+        let about = suite.map_or_default(|suite| suite.about);
+        let name = embedded.name;
+        say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
+    }
+    Ok(0)
+}

@@ -1,0 +1,25 @@
+//! `schism withhold`: keeps secrets out of the results of a command that was killed before it could.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use store_cli::Failure;
+
+use super::withhold::protect_results;
+
+/// Arguments of `schism withhold`
+#[derive(Debug, Args)]
+pub(crate) struct WithholdArguments {
+    /// Directory that is about to be uploaded
+    results: PathBuf,
+    /// Directory for runs, below which withheld files are kept
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    runs: PathBuf,
+    /// Only mask logs and reports
+    #[arg(long)]
+    include_secrets: bool,
+}
+
+pub(crate) fn withhold(arguments: &WithholdArguments) -> Result<u8, Failure> {
+    protect_results(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
+}
