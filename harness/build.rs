@@ -1,4 +1,4 @@
-//! Passes the optimization level to `src/cli/profile.rs`, and makes unoptimized programs start faster.
+//! Passes the optimization level to `src/output/profile.rs`, and makes unoptimized programs start faster.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -78,7 +78,7 @@ fn main() -> Result<ExitCode> {
             Some(program) => {
                 Err(Command::new(program).args(std::env::args().skip(1)).exec().into())
             }
-            None => Ok(harness::cli::main().into()),
+            None => Ok(harness::api::run_cli().into()),
         };
     }
     let mut arguments = Arguments::parse();

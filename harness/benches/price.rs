@@ -76,7 +76,7 @@ fn main() -> Result<ExitCode> {
         if let Some(program) = std::env::var_os(PROGRAM) {
             return Err(Command::new(program).args(&arguments[1..]).exec().into());
         }
-        return Ok(harness::cli::main().into());
+        return Ok(harness::api::run_cli().into());
     }
     // When run as a test, it only checks that the benchmark works.
     let is_bench = arguments.iter().any(|argument| argument == "--bench");

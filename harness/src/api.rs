@@ -32,8 +32,8 @@ pub use workloads::{
 
 #[doc(inline)]
 pub use crate::{
-    cli::main as run_cli,
     cluster::{Cluster, Disk, Links},
+    command_line::run_cli,
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::{Plan, fault::Impaired, suite::Suite},
     targets::{

@@ -9,9 +9,13 @@
 
 pub mod api;
 
+// The command line. No layer below imports it.
+mod command_line;
+mod commands;
+mod options;
+mod output;
+
 // The layers of ARCHITECTURE.md. They are public for the system tests and benchmarks, and may change freely.
-#[doc(hidden)]
-pub mod cli;
 #[doc(hidden)]
 pub mod cluster;
 #[doc(hidden)]

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    ExitCode::from(harness::cli::main())
+    ExitCode::from(harness::api::run_cli())
 }

@@ -1,66 +1,7 @@
 //! The `schism` command: parses the command line, runs the command and returns the exit code.
 //!
 //! The exit codes are those of Jepsen: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the
-//! harness failed. If several histories are judged, the worst verdict decides.
-
-mod adapter;
-mod agent;
-mod batch;
-mod bench;
-mod bisect;
-mod bugs;
-mod bundle;
-mod check;
-mod check_options;
-mod compare;
-mod comparison;
-mod compose;
-mod console;
-mod contain;
-mod crash_points;
-mod crash_sandbox;
-mod doctor;
-mod execution;
-mod explore;
-mod failure;
-mod faults;
-mod github;
-mod guest;
-mod help;
-mod init;
-mod input;
-mod invocation;
-mod live;
-mod logs;
-mod manual;
-mod marks;
-mod matrix;
-mod network;
-mod profile;
-mod recording;
-mod replay;
-mod report;
-mod reproduction;
-mod result;
-mod run;
-mod run_options;
-mod scale;
-mod schema;
-mod search;
-mod selftest;
-mod serve;
-mod shrink;
-mod single_run;
-mod snapshot;
-mod store_host;
-mod suites;
-mod sweep;
-mod targets;
-mod terminal;
-mod variables;
-mod withhold;
-mod withhold_command;
-mod workloads;
+//! harness failed. If several histories are checked, the worst verdict decides.
 
 use std::panic::catch_unwind;
 
@@ -69,9 +10,18 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use sandbox::isolation::container;
 use store_cli::{HARNESS_FAILED, WRONG_USAGE};
 
-use self::console::{print_error, say, say_verbatim, style};
-use self::failure::{exit_code, failure_text};
-use self::invocation::{command_line, command_name, default_runs};
+use crate::commands::bundled::{bugs, matrix, scale, selftest, store_host};
+use crate::commands::debugging::{bisect, bundle, logs, replay, report, serve, shrink};
+use crate::commands::internal::{agent, contain, guest, withhold};
+use crate::commands::live;
+use crate::commands::measuring::{bench, compare, marks, sweep};
+use crate::commands::setup::{
+    adapter, doctor, faults, init, manual, schema, suites, targets, workloads,
+};
+use crate::commands::testing::{check, crash_points, explore, merge, run};
+use crate::output::console::{self, print_error};
+use crate::output::failure::failure_text;
+use crate::output::{github, help, invocation, result};
 use crate::targets::bundled::node_hooks::NodeHooks;
 
 /// Jepsen-style testing: run a cluster under faults and check its history
@@ -99,7 +49,7 @@ enum Command {
     /// Run a command in the network of a running cluster
     Exec(live::ExecArguments),
     /// Merge results into one JUnit file and summary
-    Merge(batch::MergeArguments),
+    Merge(merge::MergeArguments),
     /// Show a stale read: weak quorums during a partition
     Demo(run::DemoArguments),
     /// Search for bugs with random clusters, workloads and faults
@@ -172,7 +122,7 @@ enum Command {
     CrashWorker,
     /// Keep secrets out of the results of a command that was killed
     #[command(hide = true)]
-    Withhold(withhold_command::WithholdArguments),
+    Withhold(withhold::WithholdArguments),
     /// Run in the virtual machine of a recording (internal)
     #[command(name = vm::guest::COMMAND, hide = true)]
     Guest(guest::GuestArguments),
@@ -188,10 +138,10 @@ enum Command {
 /// ```no_run
 /// fn main() -> std::process::ExitCode {
 ///     // Register targets, workloads and faults here.
-///     harness::cli::main().into()
+///     harness::api::run_cli().into()
 /// }
 /// ```
-pub fn main() -> u8 {
+pub fn run_cli() -> u8 {
     catch_panic(run_command_line)
 }
 
@@ -247,7 +197,7 @@ fn run_command_line() -> u8 {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
         Some(Command::Merge(arguments)) => {
-            batch::merge(&arguments).inspect_err(github::publish_failure)
+            merge::merge(&arguments).inspect_err(github::publish_failure)
         }
         Some(Command::Init(arguments)) => init::init(&arguments),
         Some(Command::Up(arguments)) => live::up(&arguments),
@@ -263,7 +213,7 @@ fn run_command_line() -> u8 {
         Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
         Some(Command::Logs(arguments)) => logs::logs(&arguments),
         Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
-        Some(Command::Withhold(arguments)) => withhold_command::withhold(&arguments),
+        Some(Command::Withhold(arguments)) => withhold::withhold(&arguments),
         Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
         Some(Command::Bench(arguments)) => bench::bench(&arguments),
         Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),
@@ -298,26 +248,4 @@ fn run_command_line() -> u8 {
 }
 
 #[cfg(test)]
-mod conventions;
-
-#[cfg(test)]
-mod tests {
-    use store_cli::Failure;
-
-    use super::*;
-
-    #[test]
-    fn a_cause_is_told_once() {
-        let full = || std::io::Error::other("no space");
-        let error = anyhow::Error::new(full()).context("write h: no space").context("it stopped");
-        assert_eq!(failure_text(&Failure::harness(error)), "error: it stopped: write h: no space");
-        let error = anyhow::Error::new(full()).context("failed to write h");
-        assert_eq!(failure_text(&Failure::harness(error)), "error: failed to write h: no space");
-    }
-
-    #[test]
-    fn a_panic_is_a_failure_of_the_harness() {
-        assert_eq!(catch_panic(|| panic!("this panic is part of a test")), HARNESS_FAILED);
-        assert_eq!(catch_panic(|| 1), 1);
-    }
-}
+mod tests;

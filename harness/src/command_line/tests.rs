@@ -1,9 +1,12 @@
-//! Tests that all commands name and parse their options alike.
+//! Tests that all commands name and parse their options alike, and how failures end them.
 
 use clap::{Arg, Command, CommandFactory, Parser};
 use itertools::Itertools as _;
+use store_cli::{Failure, HARNESS_FAILED};
 
-use super::{Arguments, help};
+use super::{Arguments, catch_panic};
+use crate::output::failure::failure_text;
+use crate::output::help;
 
 /// Every other command must take the options of a result.
 const WITHOUT_VERDICT: &str = "adapter artifact bugs bundle completions ctl doctor exec faults init logs man marks node scale \
@@ -107,4 +110,19 @@ fn conveniences_mean_the_same_as_their_options() {
     ] {
         assert_eq!(parse(one), parse(other));
     }
+}
+
+#[test]
+fn a_cause_is_told_once() {
+    let full = || std::io::Error::other("no space");
+    let error = anyhow::Error::new(full()).context("write h: no space").context("it stopped");
+    assert_eq!(failure_text(&Failure::harness(error)), "error: it stopped: write h: no space");
+    let error = anyhow::Error::new(full()).context("failed to write h");
+    assert_eq!(failure_text(&Failure::harness(error)), "error: failed to write h: no space");
+}
+
+#[test]
+fn a_panic_is_a_failure_of_the_harness() {
+    assert_eq!(catch_panic(|| panic!("this panic is part of a test")), HARNESS_FAILED);
+    assert_eq!(catch_panic(|| 1), 1);
 }

@@ -34,7 +34,7 @@ impl JudgeArguments {
     }
 
     /// Starts the time limit.
-    pub(super) fn start(self) -> TimeBudget {
+    pub(crate) fn start(self) -> TimeBudget {
         TimeBudget::start(self.time_budget)
     }
 

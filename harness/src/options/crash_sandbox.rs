@@ -3,8 +3,8 @@
 use crash::UsageError;
 use store_cli::Failure;
 
-use super::terminal::Terminal;
 use crate::cluster::network_mode::NetworkMode;
+use crate::output::terminal::Terminal;
 use crate::plan::Plan;
 use crate::plan::references::require_secrets;
 use crate::run::pipeline::setup;

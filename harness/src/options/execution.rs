@@ -8,9 +8,10 @@ use checker::Verdict;
 use clap::Args;
 use store_cli::Failure;
 
-use super::check_options::JudgeArguments;
-use super::{exit_code, print_error};
+use super::check::JudgeArguments;
 use crate::cluster::network_mode::NetworkMode;
+use crate::output::console::print_error;
+use crate::output::failure::exit_code;
 use crate::plan::words::duration_or_seconds;
 use crate::trials::Seeds;
 use crate::trials::executor::{Executor, Stop};
@@ -19,16 +20,16 @@ use crate::trials::executor::{Executor, Stop};
 const GRACE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default, PartialEq, Args)]
-pub(super) struct Execution {
+pub(crate) struct Execution {
     /// Seeds to run: a range such as 101..120, both ends included, or a count such as 20 for 1..20
     #[arg(long, value_name = "SEEDS")]
-    pub(super) seeds: Option<Seeds>,
+    pub(crate) seeds: Option<Seeds>,
     /// Concurrent runs, or `auto` to follow the CPU load; too many delay the nodes
     #[arg(long, value_name = "COUNT", value_parser = jobs)]
     jobs: Option<Jobs>,
     /// Stop after this time, such as 90s or 20m; unfinished runs never count as valid
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
-    pub(super) time_limit: Option<Duration>,
+    pub(crate) time_limit: Option<Duration>,
 }
 
 /// `None` stands for `auto`.
@@ -45,18 +46,18 @@ fn jobs(text: &str) -> Result<Jobs, &'static str> {
 
 impl Execution {
     /// *Requires* a default for `--seeds`.
-    pub(super) fn seeds(&self) -> Seeds {
+    pub(crate) fn seeds(&self) -> Seeds {
         self.seeds.expect("the command sets a default")
     }
 
     /// Returns an executor that kills the runs that it stops.
-    pub(super) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
+    pub(crate) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
         Executor::new(jobs, self.time_limit, network_mode.words()).map_err(Failure::harness)
     }
 
     /// Returns an executor whose stopped runs still check what they have recorded.
-    pub(super) fn graceful_executor(
+    pub(crate) fn graceful_executor(
         &self,
         network_mode: NetworkMode,
         judge: JudgeArguments,
@@ -69,7 +70,7 @@ impl Execution {
 }
 
 /// Returns the exit code for the `verdict` on the runs that ended. At the time limit it is unknown at best.
-pub(super) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
+pub(crate) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
     match result {
         Ok(()) => Ok(exit_code(verdict)),
         Err(error) if error.downcast_ref() == Some(&Stop::TimeLimit) => {

@@ -13,7 +13,7 @@ use crate::plan::suite::variables::Values;
 use crate::plan::suite::{Embedded, Suite, SuiteError, store_options};
 
 /// Returns the text of an embedded suite or of a file.
-pub(super) fn suite_text(name: &str) -> Result<String> {
+pub(crate) fn suite_text(name: &str) -> Result<String> {
     match Embedded::named(name) {
         Some(embedded) => Ok(embedded.text.to_owned()),
         None => decoding::read_text(Path::new(name))
@@ -35,12 +35,12 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     })
 }
 
-pub(super) fn load_suite(name: &str) -> Result<Suite, Failure> {
+pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
     load_suite_with(name, &Values::new())
 }
 
 /// Loads a suite with `values` in place of the defaults of its variables.
-pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Failure> {
+pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Failure> {
     let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
     let is_plan = |what: &str| {
         Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
@@ -87,7 +87,7 @@ pub(super) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
     })
 }
 
-pub(super) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
+pub(crate) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
     if let Some(seed) = asked {
         return Ok(seed);
     }

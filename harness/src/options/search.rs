@@ -7,14 +7,14 @@ use clap::Args;
 use store_cli::Failure;
 
 use super::execution::Execution;
-use super::result::{Reporter, ResultOptions};
 use crate::cluster::network_mode::NetworkMode;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::words::duration_or_seconds;
 use crate::trials::search::Search;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
-pub(super) struct SearchOptions {
+pub(crate) struct SearchOptions {
     #[command(flatten)]
     execution: Execution,
     /// Time to repeat a suite until its expected violation appears; a number alone is seconds
@@ -27,12 +27,12 @@ pub(super) struct SearchOptions {
     #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
     network_mode: NetworkMode,
     #[command(flatten)]
-    pub(super) result: ResultOptions,
+    pub(crate) result: ResultOptions,
 }
 
 impl SearchOptions {
     /// Returns the settings, and starts the time limit.
-    pub(super) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
+    pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
         Ok(Search {
             seeds: self.execution.seeds(),
             timeout: self.timeout,

@@ -10,25 +10,26 @@ use results::{RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Ending;
 
-use super::check_options::JudgeArguments;
-use super::result::Reporter;
-use super::terminal::{Terminal, print_header, print_verdict};
-use super::{command_name, exit_code};
+use super::check::JudgeArguments;
 use crate::cluster::network_mode::NetworkMode;
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_name;
+use crate::output::result::Reporter;
+use crate::output::terminal::{Terminal, print_header, print_verdict};
 use crate::plan::Plan;
 use crate::run::pipeline::Pipeline;
 use crate::run::progress::Progress;
 use crate::trials::executor::is_child;
 use crate::trials::recording;
 
-pub(super) fn plan_text(plan: &Plan) -> Result<String, Failure> {
+pub(crate) fn plan_text(plan: &Plan) -> Result<String, Failure> {
     crate::plan::references::to_yaml(plan)
         .context("failed to write the plan")
         .map_err(Failure::harness)
 }
 
 /// Creates the directory of a run that starts now, with its plan.
-pub(super) fn create_directory(
+pub(crate) fn create_directory(
     plan: &Plan,
     runs: &Path,
     reporter: &mut Reporter,
@@ -40,7 +41,7 @@ pub(super) fn create_directory(
 }
 
 /// Runs the plan, on this machine or in a recording guest, and checks its history.
-pub(super) fn execute(
+pub(crate) fn execute(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,
@@ -61,7 +62,7 @@ pub(super) fn execute(
 }
 
 /// Checks the history of a run that has ended, writes the reports, and returns the exit code.
-pub(super) fn check_run(
+pub(crate) fn check_run(
     plan: &Plan,
     directory: &RunDirectory,
     ending: &Ending,
@@ -95,7 +96,7 @@ fn with_pipeline(
 
 /// Returns the exit code of a run. Its status is better than its verdict after only known failures, and if the
 /// user's command under `up` is its only result and has passed.
-pub(super) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
+pub(crate) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
     match status {
         Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),
         Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),

@@ -33,7 +33,7 @@ pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: S
 }
 
 /// Formats the result in a sentence.
-pub(super) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
+pub(crate) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
     let result = match ruling.verdict() {
         Verdict::Invalid => "Worse".to_owned(),
         Verdict::Unknown => {
@@ -48,7 +48,7 @@ pub(super) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
 }
 
 /// Formats the result in a sentence, followed by a line for each gap.
-pub(super) fn summary(comparison: &Comparison) -> String {
+pub(crate) fn summary(comparison: &Comparison) -> String {
     let ruling = comparison.ruling(&[]);
     let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
     let omissions = ruling.not_checked.iter().map(|it| format!("Not checked: {it}."));
@@ -69,7 +69,7 @@ fn promise_row(
 }
 
 /// Formats the name of a figure, and its medians before and after.
-pub(super) fn figure_cells(of: &FigureChange) -> [String; 3] {
+pub(crate) fn figure_cells(of: &FigureChange) -> [String; 3] {
     let name = format!("{} {}", of.figure.of, of.figure.quantity);
     let [before, after] = of.medians.map(|value| match of.figure.quantity {
         Quantity::Throughput => format!("{value:.0}"),

@@ -16,7 +16,7 @@ use crate::run::progress::status_line;
 static IS_RESERVED: AtomicBool = AtomicBool::new(false);
 
 /// Sends all further text to standard error, except that of [`print_data`].
-pub(super) fn reserve_standard_output() {
+pub(crate) fn reserve_standard_output() {
     IS_RESERVED.store(true, Relaxed);
 }
 
@@ -28,18 +28,18 @@ fn held() -> MutexGuard<'static, Option<Vec<String>>> {
 }
 
 /// Holds back what [`say`] gets, until [`release_text`].
-pub(super) fn hold_text() {
+pub(crate) fn hold_text() {
     *held() = Some(Vec::new());
 }
 
 /// Prints the text that was held back if it is `needed`, and holds no more.
-pub(super) fn release_text(needed: bool) -> Result<(), Failure> {
+pub(crate) fn release_text(needed: bool) -> Result<(), Failure> {
     let texts = held().take().filter(|_| needed);
     texts.iter().flatten().try_for_each(|it| say(it))
 }
 
 /// Turns off all colours, also those of `--help`, under `TERM=dumb`. `anstream` alone keeps them if `CI` is set.
-pub(super) fn respect_dumb_terminal() {
+pub(crate) fn respect_dumb_terminal() {
     if std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
         ColorChoice::Never.write_global();
     }
@@ -75,12 +75,12 @@ pub(crate) fn say(text: &str) -> Result<(), Failure> {
 }
 
 /// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
-pub(super) fn print_data(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_data(text: &str) -> Result<(), Failure> {
     say_verbatim(&printable::for_log(text, takes_colours()))
 }
 
 /// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
-pub(super) fn say_verbatim(text: &str) -> Result<(), Failure> {
+pub(crate) fn say_verbatim(text: &str) -> Result<(), Failure> {
     status_line::clear();
     match writeln!(io::stdout().lock(), "{text}") {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),

@@ -11,8 +11,8 @@ use results::batch::{Report, Run};
 use results::{Annotation, Severity};
 use store_cli::Failure;
 
-use super::print_error;
-use crate::cli::failure::failure_text;
+use super::console::print_error;
+use super::failure::failure_text;
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::run::progress::status_line;
 use crate::trials::executor::is_child;
@@ -25,7 +25,7 @@ fn is_active() -> bool {
 }
 
 /// Reports the result of a command.
-pub(super) fn publish_result(report: &Report) {
+pub(crate) fn publish_result(report: &Report) {
     if is_active() {
         annotate(report.annotations());
         add_to_summary(&report.markdown(), &report.headline());
@@ -33,7 +33,7 @@ pub(super) fn publish_result(report: &Report) {
 }
 
 /// Reports a result with one run, whose own `markdown` says more.
-pub(super) fn publish_run(report: &Report, markdown: &str) {
+pub(crate) fn publish_run(report: &Report, markdown: &str) {
     if is_active() {
         let failed = report.runs.iter().filter(|run| !run.status.is_success());
         annotate(failed.map(Run::annotation).chain(report.scope_annotations()));
@@ -48,7 +48,7 @@ fn annotate(annotations: impl IntoIterator<Item = Annotation>) {
 }
 
 /// Reports an error that ends a command. A mistake in a suite is annotated at its line.
-pub(super) fn publish_failure(failure: &Failure) {
+pub(crate) fn publish_failure(failure: &Failure) {
     if !is_active() {
         return;
     }
@@ -63,7 +63,7 @@ pub(super) fn publish_failure(failure: &Failure) {
 
 /// Returns the file of the suite `source`, unless that is embedded. On GitHub the path starts at the root of the
 /// repository, as annotations need it, and a file outside of the repository is none.
-pub(super) fn suite_file(source: &str) -> Option<String> {
+pub(crate) fn suite_file(source: &str) -> Option<String> {
     if Embedded::named(source).is_some() || !Path::new(source).is_file() {
         return None;
     }

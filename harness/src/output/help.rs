@@ -5,7 +5,7 @@ use std::path::Path;
 
 use clap::Command;
 
-use super::style;
+use super::console::style;
 use crate::faults::registry::{self, Registered};
 
 /// Width of the column of names in lists of faults.
@@ -24,7 +24,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
 ];
 
 /// Replaces the list of commands in the help of `root`, because clap has only one heading for them.
-pub(super) fn grouped(root: Command) -> Command {
+pub(crate) fn grouped(root: Command) -> Command {
     let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
     let mut list = String::new();
     for (heading, names) in GROUPS {
@@ -53,7 +53,7 @@ pub(crate) fn fault_summary() -> String {
 }
 
 /// Says where the first page of the manual is.
-pub(super) fn manual_location() -> String {
+pub(crate) fn manual_location() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let beside = program.parent().unwrap_or(&program);
     // The places of an archive, of a wheel, and of the source that it was built from.

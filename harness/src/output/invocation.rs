@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use itertools::Itertools as _;
 use results::shell_word;
 
+use super::profile::IS_OPTIMIZED;
 use crate::trials::batch::without_results;
 
 /// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
-pub(super) fn command_line() -> String {
+pub(crate) fn command_line() -> String {
     command_line_with(&[])
 }
 
 /// Returns [`command_line`] with further `options`, which precede a `--`.
-pub(super) fn command_line_with(options: &[String]) -> String {
+pub(crate) fn command_line_with(options: &[String]) -> String {
     let mut words = std::env::args_os().skip(1).collect_vec();
     let end = words.iter().take_while(|it| *it != "--").count();
     for at in 0..end {
@@ -31,24 +32,24 @@ pub(super) fn command_line_with(options: &[String]) -> String {
 }
 
 /// Registers the secrets of `./.env` and of this process's arguments.
-pub(super) fn register_secrets() {
+pub(crate) fn register_secrets() {
     secrets::add_env_file(".env".as_ref());
     let words = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
     secrets::add_arguments(&words.collect_vec());
 }
 
 /// Returns `NAME=VALUE` with references in place of secrets, which a printed command would show as asterisks.
-pub(super) fn assignment(name: &str, value: &str) -> String {
+pub(crate) fn assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
 
 /// Returns the arguments of this process, quoted for a shell.
-pub(super) fn arguments() -> String {
+pub(crate) fn arguments() -> String {
     quote(std::env::args_os().skip(1))
 }
 
 /// Joins `words` for a shell.
-pub(super) fn quote(words: impl Iterator<Item = OsString>) -> String {
+pub(crate) fn quote(words: impl Iterator<Item = OsString>) -> String {
     let mut words = words.map(|word| {
         let word = word.to_string_lossy();
         // A comma needs no quotes, and lists are easier to read without them.
@@ -63,20 +64,20 @@ pub(super) fn quote(words: impl Iterator<Item = OsString>) -> String {
 }
 
 /// Returns the default directory for runs.
-pub(super) fn default_runs() -> PathBuf {
+pub(crate) fn default_runs() -> PathBuf {
     PathBuf::from("runs")
 }
 
 /// Returns how the user started this program, so that printed commands can be copied.
 pub(crate) fn command_name() -> String {
     match std::env::var_os("CARGO") {
-        Some(_) if super::profile::IS_OPTIMIZED => "cargo run --release --".to_owned(),
+        Some(_) if IS_OPTIMIZED => "cargo run --release --".to_owned(),
         Some(_) => "cargo run --".to_owned(),
         None => std::env::args_os().next().map_or_else(|| "schism".to_owned(), shell_word),
     }
 }
 
 /// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
-pub(super) fn runs_option(runs: &Path) -> String {
+pub(crate) fn runs_option(runs: &Path) -> String {
     if runs == default_runs() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
 }

@@ -2,18 +2,18 @@
 
 use std::sync::Once;
 
-use super::print_error;
+use super::console::print_error;
 
 /// Whether this binary was compiled with optimizations.
-pub(super) const IS_OPTIMIZED: bool = !matches!(env!("SCHISM_OPT_LEVEL").as_bytes(), b"0");
+pub(crate) const IS_OPTIMIZED: bool = !matches!(env!("SCHISM_OPT_LEVEL").as_bytes(), b"0");
 
 /// Warns that latencies and throughput say little, unless this binary is optimized.
-pub(super) fn warn_about_measurements() {
+pub(crate) fn warn_about_measurements() {
     warn("the latencies and throughput that it measures are not representative");
 }
 
 /// Warns that a large history takes long, unless this binary is optimized.
-pub(super) fn warn_about_large_history() {
+pub(crate) fn warn_about_large_history() {
     warn("it checks large histories many times more slowly");
 }
 

@@ -4,7 +4,7 @@ use checker::Finding;
 use results::{RunDirectory, Summary};
 use store_cli::Failure;
 
-use super::{print_error, say, style};
+use super::console::{print_error, say, style};
 use crate::plan::Plan;
 use crate::run::pipeline::RunObserver;
 use crate::run::progress::status_line;
@@ -18,14 +18,14 @@ impl RunObserver for Terminal {
     }
 }
 
-pub(super) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
+pub(crate) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
     print_error(&format!("suite   {}: {}", plan.suite.suite, plan.headline()));
     print_error(&format!("seed    {}", plan.seed));
     print_error(&format!("repeat  {repeat}"));
     print_error(&format!("plan    {}", directory.plan().display()));
 }
 
-pub(super) fn print_verdict(
+pub(crate) fn print_verdict(
     summary: &Summary,
     findings: &[Finding],
     directory: &RunDirectory,

@@ -7,10 +7,10 @@ use anyhow::{Context, Result};
 use results::artifact;
 use store_cli::Failure;
 
-use super::print_error;
+use super::console::print_error;
 
 /// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
-pub(super) fn protect_results(
+pub(crate) fn protect_results(
     results: &Path,
     runs: &Path,
     include_secrets: bool,

@@ -12,7 +12,7 @@ use serde::Deserialize;
 /// Runs suites from `cargo test`. Tests may use runners concurrently.
 ///
 /// A run needs a process of its own for its namespaces. That is `schism`, or a binary of your crate that
-/// registers its targets, workloads and faults, and then calls [`cli::main`](crate::cli::main).
+/// registers its targets, workloads and faults, and then calls [`run_cli`](crate::api::run_cli).
 ///
 /// ```no_run
 /// let runner = harness::api::Runner::new("schism", "target/runs");

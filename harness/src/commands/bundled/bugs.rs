@@ -3,7 +3,7 @@
 use clap::Args;
 use store_cli::Failure;
 
-use super::say;
+use crate::output::console::say;
 use crate::plan::suite::Embedded;
 
 /// Arguments of `schism bugs`

@@ -10,10 +10,10 @@ use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
 
-use super::execution::conclude;
-use super::result::Reporter;
-use super::search::SearchOptions;
-use super::{print_error, say, style};
+use crate::options::execution::conclude;
+use crate::options::search::SearchOptions;
+use crate::output::console::{print_error, say, say_verbatim, style};
+use crate::output::result::Reporter;
 use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
 use crate::trials::sweep::{Cell, Grid, Table, Tally};
 
@@ -142,11 +142,7 @@ fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (number, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;
-        super::say_verbatim(&format!(
-            "{}{}",
-            if number == 0 { "" } else { "---\n" },
-            text.trim_end()
-        ))?;
+        say_verbatim(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
     }
     Ok(0)
 }

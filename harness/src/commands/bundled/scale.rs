@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::{AccessArguments, Failure, OutputGuard};
 
-use super::say;
+use crate::output::console::say;
 use crate::run::pipeline::until_signal;
 use crate::run::progress::signals::Interrupted;
 use crate::targets::bundled::scale::{Controller, PolicyFile, is_log};

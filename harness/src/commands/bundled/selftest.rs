@@ -8,10 +8,10 @@ use results::batch::Run;
 use store::Bug;
 use store_cli::Failure;
 
-use super::execution::conclude;
-use super::result::Reporter;
-use super::search::SearchOptions;
-use super::{print_error, say, style};
+use crate::options::execution::conclude;
+use crate::options::search::SearchOptions;
+use crate::output::console::{print_error, say, style};
+use crate::output::result::Reporter;
 use crate::trials::selftest::{run_trials, table};
 
 const EXAMPLES: &str = "\

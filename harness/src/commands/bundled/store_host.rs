@@ -8,7 +8,7 @@ use futures_util::future::LocalBoxFuture;
 use store_cli::{Endpoint, Failure, Host, Reply};
 use workloads::connection::Connection;
 
-use super::{print_error, say};
+use crate::output::console::{print_error, say};
 
 pub(crate) struct StoreHost;
 

@@ -9,11 +9,13 @@ use itertools::chain;
 use results::batch::Run;
 use store_cli::Failure;
 
-use super::execution::{Execution, conclude};
-use super::input::{load_suite, read_plan};
-use super::result::{Reporter, ResultOptions};
-use super::{default_runs, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{Execution, conclude};
+use crate::options::input::{load_suite, read_plan};
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::default_runs;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::trials::Seeds;
 use crate::trials::bisect::{BuildResult, first_bad};
 use crate::trials::executor::Stop;

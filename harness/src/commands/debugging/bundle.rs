@@ -8,8 +8,8 @@ use clap::Args;
 use results::Bundle;
 use store_cli::Failure;
 
-use super::reproduction::{Reproduction, Unpack};
-use super::{print_error, say};
+use crate::options::reproduction::{Reproduction, Unpack};
+use crate::output::console::{print_error, say};
 
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]

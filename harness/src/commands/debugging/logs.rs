@@ -12,8 +12,8 @@ use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
 use store_cli::Failure;
 
-use super::print_error;
-use super::result::Output;
+use crate::output::console::print_error;
+use crate::output::result::Output;
 use crate::run::judge::read_history;
 
 const HELP: &str = "\

@@ -9,12 +9,14 @@ use results::batch::Status;
 use results::printable::one_line;
 use store_cli::Failure;
 
-use super::check_options::JudgeArguments;
-use super::reproduction::{Reproduction, Unpack};
-use super::result::{Reporter, ResultOptions};
-use super::snapshot::{Origin, SnapshotOptions};
-use super::terminal::print_verdict;
-use super::{default_runs, exit_code, say, style};
+use crate::options::check::JudgeArguments;
+use crate::options::reproduction::{Reproduction, Unpack};
+use crate::output::console::{hold_text, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::default_runs;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::terminal::print_verdict;
 use crate::run::judge;
 use crate::run::pipeline::write_reports;
 
@@ -40,7 +42,7 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         "report",
         arguments.snapshot.after(Origin::Recorded, |reporter| {
             if arguments.snapshot.is_given() {
-                super::console::hold_text();
+                hold_text();
             }
             let reproduction =
                 Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;

@@ -9,11 +9,12 @@ use results::batch::Run;
 use results::{Bundle, shell_word};
 use store_cli::{Failure, OutputGuard};
 
-use super::execution::Execution;
-use super::reproduction::{Reproduction, Unpack};
-use super::result::{Reporter, ResultOptions};
-use super::{command_name, default_runs, print_error, say};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::Execution;
+use crate::options::reproduction::{Reproduction, Unpack};
+use crate::output::console::{print_error, say};
+use crate::output::invocation::{command_name, default_runs};
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::words::duration_or_seconds;
 use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};

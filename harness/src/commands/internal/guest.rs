@@ -3,8 +3,8 @@
 use clap::Args;
 use store_cli::Failure;
 
-use super::input::read_plan;
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::input::read_plan;
 use crate::trials::recording::run_in_guest;
 
 #[derive(Debug, Args)]

@@ -10,8 +10,8 @@ use store_cli::Failure;
 
 use super::client::{Client, ClusterOption};
 use super::steps;
-use crate::cli::console::print_data;
-use crate::cli::result::Output;
+use crate::output::console::print_data;
+use crate::output::result::Output;
 use crate::plan::words::duration_or_seconds;
 use crate::run::nemesis::control::{Answer, Request, StepRequest};
 use crate::run::pipeline::without_repeated_causes;

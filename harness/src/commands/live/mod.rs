@@ -9,6 +9,6 @@ mod source;
 mod steps;
 mod up;
 
-pub(super) use self::ctl::{CtlArguments, ctl};
-pub(super) use self::exec::{ExecArguments, exec};
-pub(super) use self::up::{UpArguments, up};
+pub(crate) use self::ctl::{CtlArguments, ctl};
+pub(crate) use self::exec::{ExecArguments, exec};
+pub(crate) use self::up::{UpArguments, up};

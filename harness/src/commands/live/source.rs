@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 use workloads::{Protocol, WorkloadSpec};
 
-use crate::cli::compose;
-use crate::cli::input::suite_text;
+use crate::options::compose;
+use crate::options::input::suite_text;
 use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
 use crate::plan::suite::variables::Values;
 use crate::plan::suite::{NODES_MAX, OF_TARGETS, Suite};

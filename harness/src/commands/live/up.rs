@@ -23,16 +23,18 @@ use super::attach::{command_or_shell, run_attached};
 use super::client::Client;
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
-use crate::cli::check_options::JudgeArguments;
-use crate::cli::failure::failure_text;
-use crate::cli::input::seed;
-use crate::cli::invocation::{command_line_with, quote, runs_option};
-use crate::cli::result::{Output, Reporter, ResultOptions, WaiveOption};
-use crate::cli::single_run::{check_run, create_directory, with_known_failures};
-use crate::cli::terminal::Terminal;
-use crate::cli::variables::Variables;
-use crate::cli::{command_name, exit_code, network, print_error};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::check::JudgeArguments;
+use crate::options::input::seed;
+use crate::options::preflight;
+use crate::options::single_run::{check_run, create_directory, with_known_failures};
+use crate::options::variables::Variables;
+use crate::options::waive::WaiveOption;
+use crate::output::console::print_error;
+use crate::output::failure::{exit_code, failure_text};
+use crate::output::invocation::{command_line_with, command_name, quote, runs_option};
+use crate::output::result::{Output, Reporter, ResultOptions};
+use crate::output::terminal::Terminal;
 use crate::plan::Plan;
 use crate::plan::fault::Tag;
 use crate::plan::references::to_yaml;
@@ -109,7 +111,7 @@ struct Launch<'a> {
 pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     arguments.result.report("up", |reporter| {
         let (suite, plan) = arguments.resolve(seed(arguments.seed)?).map_err(Failure::usage)?;
-        network::check(&suite, arguments.network_mode)?;
+        preflight::check(&suite, arguments.network_mode)?;
         setup::prepare(&plan, &Terminal).map_err(Failure::harness)?;
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =

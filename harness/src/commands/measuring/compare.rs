@@ -9,12 +9,15 @@ use results::Style;
 use results::batch::{Run, Scope};
 use store_cli::Failure;
 
-use super::comparison::{comparison_text, headline};
-use super::execution::{Execution, conclude};
-use super::input::{load_suite, suite_text};
-use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
-use super::{exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{Execution, conclude};
+use crate::options::input::{load_suite, suite_text};
+use crate::options::waive::{WaiveOption, refuse_known_gaps};
+use crate::output::comparison::{comparison_text, headline};
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::profile::warn_about_measurements;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::bench::{Benchmark, Options};
 use crate::trials::compare::{Comparison, Conditions, Turns, conditions};
 use crate::trials::executor::Stop;
@@ -68,7 +71,7 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
 }
 
 fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    super::profile::warn_about_measurements();
+    warn_about_measurements();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
         let (subject, _) = load(suite)?;

@@ -9,7 +9,7 @@ use results::{RunDirectory, Summary};
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use super::{print_error, say};
+use crate::output::console::{print_error, say};
 use crate::trials::explore::State;
 use crate::trials::read;
 

@@ -12,8 +12,8 @@ use workloads::{
     BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
 };
 
-use super::say;
 use crate::cluster::tasks::block_on;
+use crate::output::console::say;
 
 const EXAMPLES: &str = "\
 The client is started once for each connection, and speaks JSON lines on its standard input and

@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 use clap::Args;
 use store_cli::Failure;
 
-use super::help::FAULT_NAME_WIDTH;
-use super::{say, style};
 use crate::faults::registry::{self, Registered};
+use crate::output::console::{say, style};
+use crate::output::help::FAULT_NAME_WIDTH;
 use crate::plan::fault::{Entry, Parameter};
 
 /// The beginning of the page `docs/reference/faults.md`.

@@ -10,18 +10,21 @@ use clap::{Args, ValueEnum};
 use results::shell_word;
 use store_cli::Failure;
 
-use super::{compose, print_error, say};
+use crate::options::compose;
+use crate::output::console::{print_error, say};
+use crate::output::help::manual_location;
 use crate::targets::registry::built_in;
 use crate::targets::yaml::BuiltIn;
 
 macro_rules! template {
     ($name:literal) => {
-        include_str!(concat!("../../templates/init/", $name))
+        include_str!(concat!("../../../templates/init/", $name))
     };
 }
 
-const PYTHON_ADAPTER: &str = include_str!("../targets/yaml/built-in/clients/adapter.py");
-const WORKFLOW: &str = include_str!("../../../ci/examples/own-server/.github/workflows/schism.yml");
+const PYTHON_ADAPTER: &str = include_str!("../../targets/yaml/built-in/clients/adapter.py");
+const WORKFLOW: &str =
+    include_str!("../../../../ci/examples/own-server/.github/workflows/schism.yml");
 const WORKFLOW_PATH: &str = ".github/workflows/schism.yml";
 
 /// A line of the example server, and its replacement with the tutorial's bug.
@@ -185,7 +188,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         directory.display(),
         client.files[0].0,
         client.files[1].0,
-        super::help::manual_location(),
+        manual_location(),
     ))?;
     Ok(0)
 }

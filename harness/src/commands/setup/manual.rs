@@ -8,7 +8,7 @@ use clap::{Args, Command};
 use clap_complete::Shell;
 use store_cli::Failure;
 
-use super::say_verbatim;
+use crate::output::console::say_verbatim;
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]

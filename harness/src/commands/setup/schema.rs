@@ -2,10 +2,10 @@
 
 use store_cli::Failure;
 
-use super::say;
+use crate::output::console::say;
 
 /// The end of `schism schema --help`.
-pub(super) const EXAMPLE: &str = "\
+pub(crate) const EXAMPLE: &str = "\
 Example:
   schism schema > suite.schema.json
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use store_cli::Failure;
 
-use super::{say, style};
+use crate::output::console::{say, style};
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Arguments of `schism suites`

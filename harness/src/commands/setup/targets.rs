@@ -4,8 +4,8 @@ use itertools::Itertools as _;
 use sandbox::clock::find_program;
 use store_cli::Failure;
 
-use super::say;
 use crate::faults;
+use crate::output::console::say;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::targets::Target;

@@ -7,7 +7,7 @@ use schemars::generate::SchemaSettings;
 use store_cli::Failure;
 use workloads::registry::{self, Entry};
 
-use super::{say, style};
+use crate::output::console::{say, style};
 
 /// Arguments of `schism workloads`
 #[derive(Debug, Args)]

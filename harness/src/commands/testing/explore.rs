@@ -8,11 +8,14 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use store_cli::Failure;
 
-use super::execution::Execution;
-use super::input::{load_suite, seed};
-use super::result::{Reporter, ResultOptions, WaiveOption};
-use super::{command_name, exit_code, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::Execution;
+use crate::options::input::{load_suite, seed};
+use crate::options::waive::WaiveOption;
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_name;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::suite::NODES_MAX;
 use crate::trials::batch::Shard;
 use crate::trials::explore::space::{Space, fault_kinds};

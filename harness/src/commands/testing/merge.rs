@@ -8,9 +8,11 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use store_cli::Failure;
 
-use crate::cli::result::{ResultOptions, conclusion_code};
-use crate::cli::withhold::protect_results;
-use crate::cli::{command_name, default_runs, github, print_error};
+use crate::output::console::print_error;
+use crate::output::github;
+use crate::output::invocation::{command_name, default_runs};
+use crate::output::result::{ResultOptions, conclusion_code};
+use crate::output::withhold::protect_results;
 use crate::run::pipeline::without_repeated_causes;
 use crate::trials::batch::{Record, claim, records};
 use crate::trials::explore::Parts;

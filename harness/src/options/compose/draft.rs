@@ -19,11 +19,7 @@ const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce
 const FAULT_SECONDS: usize = 3;
 
 /// Returns the suite. `own_client` has the lines of the target for servers that no built-in client fits.
-pub(in crate::cli) fn draft(
-    survey: &Survey,
-    subject: &Subject,
-    own_client: &str,
-) -> Result<String> {
+pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
     let mut text = cluster_text(survey)?;
     let nodes = survey.project.nodes();
     let killable = survey.killable_nodes(subject);

@@ -10,13 +10,13 @@ use compose::survey::{Subject, Survey, neighbouring_override};
 use results::shell_word;
 use serde_json::{Value, json};
 
-pub(super) use self::draft::draft;
+pub(crate) use self::draft::draft;
 use self::draft::flow;
-use super::print_error;
+use crate::output::console::print_error;
 use crate::plan::suite::Suite;
 
 /// Whether `text` is a Compose file.
-pub(super) fn is_in(text: &str) -> bool {
+pub(crate) fn is_in(text: &str) -> bool {
     // Only Compose can parse its tags, such as `!reset`.
     let has_key = |key: &str| {
         text.lines().any(|line| {
@@ -30,7 +30,7 @@ pub(super) fn is_in(text: &str) -> bool {
 }
 
 /// Returns the suite for a file that has a workload of its own.
-pub(super) fn default_suite(file: &str) -> Result<Suite> {
+pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     let (survey, init) = (survey(file)?, format!("schism init --compose {}", shell_word(file)));
     if let Some(refusal) = survey.refusals.first() {
         bail!("{file}: {refusal}. `{init}` writes a suite that leaves the service out");
@@ -52,7 +52,7 @@ pub(super) fn default_suite(file: &str) -> Result<Suite> {
 }
 
 /// Reads only `file`, as `docker compose --file` does.
-pub(super) fn survey(file: &str) -> Result<Survey> {
+pub(crate) fn survey(file: &str) -> Result<Survey> {
     if let Some(other) = neighbouring_override(file) {
         print_error(&format!(
             "warning: {other} is not merged; `schism init --compose` writes a suite that lists it"
@@ -61,7 +61,7 @@ pub(super) fn survey(file: &str) -> Result<Survey> {
     survey_with_overrides(file, Vec::new())
 }
 
-pub(super) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
+pub(crate) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
     let survey = Survey::with_overrides(file, overrides).with_context(|| file.to_owned())?;
     ensure!(
         !survey.project.nodes().is_empty(),
@@ -72,7 +72,7 @@ pub(super) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Resul
 }
 
 /// Returns the start of a suite: its name, and its target without a client.
-pub(super) fn cluster_text(survey: &Survey) -> Result<String> {
+pub(crate) fn cluster_text(survey: &Survey) -> Result<String> {
     let options = &survey.options;
     let mut text = format!(
         "suite: {}\ncluster:\n  target:\n    compose:\n      file: {}\n",

@@ -11,7 +11,7 @@ use super::{Kind, Reproduction, missing_state};
 
 impl Reproduction {
     /// Returns the name of its bundle: `SUITE-SEED`, and for a crash state `SUITE-SEED-cause-N`.
-    pub(in crate::cli) fn bundle_name(&self) -> Result<String, Failure> {
+    pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
         let (suite, seed) = self.suite_and_seed()?;
         let name = format!("{}-{seed}", suite.replace('/', "-"));
         let Kind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
@@ -19,7 +19,7 @@ impl Reproduction {
     }
 
     /// Learns the secrets that its test had.
-    pub(in crate::cli) fn screen(&self) -> Result<Screen, Failure> {
+    pub(crate) fn screen(&self) -> Result<Screen, Failure> {
         if let Kind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
         }
@@ -28,7 +28,7 @@ impl Reproduction {
     }
 
     /// Collects its files, and the absolute paths `includes`. A recording is large, and needs `with_recording`.
-    pub(in crate::cli) fn files(
+    pub(crate) fn files(
         &self,
         includes: &[PathBuf],
         with_recording: bool,

@@ -5,7 +5,6 @@
 mod files;
 mod open;
 mod recheck;
-pub(super) mod replay;
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -18,13 +17,13 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use tempfile::TempDir;
 
-pub(super) use self::open::Unpack;
-use super::command_name;
+pub(crate) use self::open::Unpack;
 use super::input::read_plan;
-use super::result::Reporter;
+use crate::output::invocation::command_name;
+use crate::output::result::Reporter;
 use crate::plan::Plan;
 
-pub(super) struct Reproduction {
+pub(crate) struct Reproduction {
     pub(crate) kind: Kind,
     /// A plan file, or the directory of a run or crash state.
     pub(crate) path: PathBuf,
@@ -44,7 +43,7 @@ pub(crate) enum Kind {
 }
 
 /// Restores the current directory when dropped.
-pub(super) struct Entered(PathBuf);
+pub(crate) struct Entered(PathBuf);
 
 impl Entered {
     fn new(directory: &Path) -> Result<Entered, Failure> {
@@ -65,7 +64,7 @@ impl Drop for Entered {
 
 impl Reproduction {
     /// Returns the directory with the results. A plan alone has none.
-    pub(super) fn directory(&self) -> Result<RunDirectory, Failure> {
+    pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
         if self.path.is_file() {
             let path = shell_word(&self.path);
             return Err(Failure::usage(anyhow!(
@@ -75,12 +74,12 @@ impl Reproduction {
         RunDirectory::open(&self.path).map_err(Failure::usage)
     }
 
-    pub(super) fn plan_file(&self) -> PathBuf {
+    pub(crate) fn plan_file(&self) -> PathBuf {
         RunDirectory::open(&self.path)
             .map_or_else(|_| self.path.clone(), |run| Bundle::plan_of(&run))
     }
 
-    pub(super) fn plan(&self) -> Result<Plan, Failure> {
+    pub(crate) fn plan(&self) -> Result<Plan, Failure> {
         // A plan is valid only where the directories that it names exist.
         let _entered = self.enter()?;
         let file = self.plan_file();
@@ -88,7 +87,7 @@ impl Reproduction {
     }
 
     /// Returns the plan for checking its history. Relative paths may also start where the run did.
-    pub(super) fn recorded_plan(&self) -> Result<Plan, Failure> {
+    pub(crate) fn recorded_plan(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
             let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
@@ -97,11 +96,11 @@ impl Reproduction {
         })
     }
 
-    pub(super) fn is_bundled(&self) -> bool {
+    pub(crate) fn is_bundled(&self) -> bool {
         self.bundle.is_some()
     }
 
-    pub(super) fn replay_command(&self) -> String {
+    pub(crate) fn replay_command(&self) -> String {
         let argument = match (&self.bundle, &self.kind) {
             (Some(bundle), _) => shell_word(bundle),
             (None, Kind::CrashState(_)) => shell_word(&self.path),
@@ -111,7 +110,7 @@ impl Reproduction {
     }
 
     /// Adds `findings` that have no run directory to the command's result, and returns their verdict.
-    pub(in crate::cli) fn add_case(
+    pub(crate) fn add_case(
         &self,
         findings: &[Finding],
         reporter: &mut Reporter,
@@ -127,7 +126,7 @@ impl Reproduction {
     }
 
     /// Returns the name of the suite, and the seed.
-    pub(super) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
+    pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let Kind::CrashState(Some(state)) = &self.kind {
             let _entered = self.enter()?;
             return Ok(match &state.subject {
@@ -148,7 +147,7 @@ impl Reproduction {
     }
 
     /// Fails for a crash state, whose failure does not follow from a plan.
-    pub(super) fn require_shrinkable(&self) -> Result<(), Failure> {
+    pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
         match self.kind {
             Kind::Plan | Kind::Recording => Ok(()),
             Kind::CrashState(_) => Err(Failure::usage(anyhow!(
@@ -159,7 +158,7 @@ impl Reproduction {
     }
 
     /// Returns the directory in which its commands run, unless that is the current one.
-    pub(super) fn working_directory(&self) -> Option<&Path> {
+    pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
             (None, Kind::CrashState(Some(state)))
                 if complete_copy(&state.directory) == self.path =>
@@ -171,7 +170,7 @@ impl Reproduction {
     }
 
     /// Returns a path from the command line in a form that also holds in its working directory.
-    pub(super) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
+    pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
         match self.working_directory() {
             Some(_) => std::path::absolute(path).map_err(Failure::usage),
             None => Ok(path.to_owned()),
@@ -179,7 +178,7 @@ impl Reproduction {
     }
 
     /// Changes to its working directory. Paths from the command line must be resolved before.
-    pub(super) fn enter(&self) -> Result<Option<Entered>, Failure> {
+    pub(crate) fn enter(&self) -> Result<Option<Entered>, Failure> {
         self.working_directory().map(Entered::new).transpose()
     }
 }

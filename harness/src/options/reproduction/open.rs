@@ -11,12 +11,12 @@ use tempfile::TempDir;
 use vm::Recording;
 
 use super::{Kind, Reproduction};
-use crate::cli::print_error;
+use crate::output::console::print_error;
 use crate::trials::crash_points::server::NETWORK_MODE;
 
 /// Where an archive is unpacked.
 #[derive(Clone, Copy)]
-pub(in crate::cli) enum Unpack<'a> {
+pub(crate) enum Unpack<'a> {
     Temporarily,
     /// Into `bundles/` of this directory for runs, because the results refer to its files.
     Below(&'a Path),
@@ -24,7 +24,7 @@ pub(in crate::cli) enum Unpack<'a> {
 
 impl Reproduction {
     /// Whether `path` is a run of schism, a crash state or a bundle, as opposed to another tool's history.
-    pub(in crate::cli) fn is_at(path: &Path) -> bool {
+    pub(crate) fn is_at(path: &Path) -> bool {
         Bundle::is_archive(path)
             || Bundle::recorded_in(path).is_some()
             || SavedState::is_in(path)
@@ -32,7 +32,7 @@ impl Reproduction {
             || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
     }
 
-    pub(in crate::cli) fn open(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction, Failure> {
+    pub(crate) fn open(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction, Failure> {
         let opened = if path.is_dir() {
             Reproduction::open_directory(&results::artifact::complete_copy(path))
         } else if Bundle::is_archive(path) {

@@ -6,14 +6,14 @@ use store_cli::Failure;
 use workloads::CheckerCommand;
 
 use super::{Kind, Reproduction};
-use crate::cli::print_error;
 use crate::migration::crash_state;
+use crate::output::console::print_error;
 use crate::plan::Plan;
 use crate::run::judge;
 
 impl Reproduction {
     /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.
-    pub(in crate::cli) fn findings_without_history(&self) -> Option<Vec<Finding>> {
+    pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
         let may_lack_it = matches!(self.kind, Kind::CrashState(_))
             || self.is_bundled()
@@ -23,7 +23,7 @@ impl Reproduction {
     }
 
     /// Checks its `history`. Checker commands are executed only with `run_checkers`.
-    pub(in crate::cli) fn recheck(
+    pub(crate) fn recheck(
         &self,
         plan: &Plan,
         history: &History,
@@ -46,12 +46,12 @@ impl Reproduction {
     }
 
     /// Returns a checker command whose result is unknown unless it is executed.
-    pub(in crate::cli) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
+    pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         judge::commands(plan).into_iter().next().filter(|_| matches!(self.kind, Kind::Plan))
     }
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
-    pub(in crate::cli) fn keep_violations(&self, findings: &mut Vec<Finding>) {
+    pub(crate) fn keep_violations(&self, findings: &mut Vec<Finding>) {
         let was_confirmed = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
             if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
@@ -90,7 +90,7 @@ impl Reproduction {
     }
 
     /// Returns the findings of the original check, if there was one.
-    pub(in crate::cli) fn saved_findings(&self) -> Vec<Finding> {
+    pub(crate) fn saved_findings(&self) -> Vec<Finding> {
         // A plan may lie in its run directory or bundle.
         let home = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
         let run = RunDirectory::open(Bundle::recorded_in(home).as_deref().unwrap_or(home));

@@ -13,10 +13,8 @@ mod collected;
 mod options;
 mod output;
 mod reporter;
-mod waive;
 
-pub(super) use self::collected::{Collected, Form};
-pub(super) use self::options::{ResultOptions, record_wrong_usage};
-pub(super) use self::output::{Output, conclusion_code};
-pub(super) use self::reporter::Reporter;
-pub(super) use self::waive::{WaiveOption, refuse_known_gaps};
+pub(crate) use self::collected::{Collected, Form};
+pub(crate) use self::options::{ResultOptions, record_wrong_usage};
+pub(crate) use self::output::{Output, conclusion_code};
+pub(crate) use self::reporter::Reporter;

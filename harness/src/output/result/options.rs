@@ -6,8 +6,9 @@ use clap::Args;
 use store_cli::Failure;
 
 use super::{Output, Reporter};
-use crate::cli::withhold::protect_results;
-use crate::cli::{default_runs, github};
+use crate::output::github;
+use crate::output::invocation::{default_runs, register_secrets};
+use crate::output::withhold::protect_results;
 use crate::trials::executor::is_child;
 
 const HEADING: &str = "Result";
@@ -82,7 +83,7 @@ pub(crate) fn record_wrong_usage(message: &str) {
         word => word.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
     };
     if let Some(directory) = directory.filter(|it| !it.is_empty()) {
-        crate::cli::invocation::register_secrets();
+        register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
         let _ = options.report("schism", |_| Err(Failure::usage(anyhow::anyhow!("{reason}"))));

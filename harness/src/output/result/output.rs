@@ -7,8 +7,8 @@ use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::cli::console::print_data;
-use crate::cli::{exit_code, say, style};
+use crate::output::console::{print_data, say, style};
+use crate::output::failure::exit_code;
 use crate::trials::batch::{Batch, Event, Record, Selection};
 
 /// The version of the events of `--output ndjson`.

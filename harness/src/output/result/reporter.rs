@@ -13,7 +13,10 @@ use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
 use super::{Collected, Output, ResultOptions};
-use crate::cli::{command_line, console, exit_code, github, invocation, print_error, say, style};
+use crate::output::console::{self, print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::github;
+use crate::output::invocation::{self, command_line};
 use crate::run::pipeline::without_repeated_causes;
 use crate::run::progress::signals::Interrupted;
 use crate::trials;

@@ -19,8 +19,10 @@ use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
 use super::{Origin, SnapshotOptions};
-use crate::cli::result::{Collected, Reporter};
-use crate::cli::{exit_code, print_error};
+use crate::output::console::print_error;
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::result::{Collected, Reporter};
 use crate::trials::executor::{read_results, signal_count};
 
 const EXTENSION: &str = "snap";
@@ -163,7 +165,7 @@ impl SnapshotDirectory<'_> {
         let used: BTreeSet<_> = seeds.map(|it| self.file_of(suite, it)).collect();
         let run = |(file, message): (PathBuf, String)| {
             let seed = seed_of(&file);
-            let repeat = crate::cli::command_line();
+            let repeat = command_line();
             let case = Some(format!("snapshot {}", file.display()));
             Run { message, case, ..Run::new(suite, seed.unwrap_or(0), Status::Invalid, &repeat) }
         };

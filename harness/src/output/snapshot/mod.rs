@@ -15,8 +15,9 @@ use store_cli::{Failure, WRONG_USAGE};
 
 pub(crate) use self::directory::SnapshotDirectory;
 use self::file::SnapshotFile;
+use super::console::{self, print_error};
+use super::failure::exit_code;
 use super::result::{Collected, Form, Reporter};
-use super::{console, exit_code, print_error};
 use crate::trials::executor::signal_count;
 
 const HEADING: &str = "Snapshot";
@@ -25,7 +26,7 @@ const HEADING: &str = "Snapshot";
 pub(crate) struct SnapshotOptions {
     /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
     #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
-    pub(super) file: Option<PathBuf>,
+    pub(crate) file: Option<PathBuf>,
     /// Accept the findings, and write them there
     #[arg(long, requires = "snapshot", help_heading = HEADING)]
     update_snapshot: bool,

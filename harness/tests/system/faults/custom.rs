@@ -19,7 +19,7 @@ pub(crate) fn main() -> ExitCode {
     register::<Touch>();
     harness::targets::register(crate::library::Standalone::default());
     workloads::registry::register::<crate::verdicts::own_checkers::Mailbox>();
-    harness::cli::main().into()
+    harness::api::run_cli().into()
 }
 
 #[derive(Deserialize)]

@@ -23,7 +23,7 @@ fn follow_guide(network_mode: &str, preparation: &str) {
     let here = Workspace::empty();
     install(SCHISM.as_ref(), &here.path("schism"));
     // This is the default cluster, with a request timeout that a loaded machine can meet.
-    let suite = fs::read_to_string(project("harness/src/cli/live/dynamo.yaml")).unwrap();
+    let suite = fs::read_to_string(project("harness/src/commands/live/dynamo.yaml")).unwrap();
     let mut suite: serde_json::Value = serde_yaml::from_str(&suite).unwrap();
     suite["cluster"]["timeout"] = "3s".into();
     suite["timeouts"]["startup"] = "2m".into();

@@ -4,9 +4,9 @@ use checker::{Finding, Reason};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
 
-use crate::cli::crash_sandbox::{enter_sandbox, failure};
-use crate::cli::reproduction::{Reproduction, parse_saved};
-use crate::cli::{print_error, say, style};
+use crate::options::crash_sandbox::{enter_sandbox, failure};
+use crate::options::reproduction::{Reproduction, parse_saved};
+use crate::output::console::{print_error, say, style};
 use crate::trials::executor::Executor;
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.

@@ -7,12 +7,12 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Recording;
 
-use super::check_options::JudgeArguments;
-use super::input::read_plan;
-use super::invocation::{command_name, runs_option};
-use super::result::Reporter;
-use super::single_run::{check_run, create_directory};
-use super::terminal::{Terminal, print_header};
+use crate::options::check::JudgeArguments;
+use crate::options::input::read_plan;
+use crate::options::single_run::{check_run, create_directory};
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::Reporter;
+use crate::output::terminal::{Terminal, print_header};
 use crate::trials;
 
 #[derive(Debug, Args)]

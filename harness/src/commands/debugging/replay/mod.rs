@@ -1,5 +1,8 @@
 //! `schism replay`: runs a plan again, or counts in how many of its runs each anomaly appears.
 
+mod crash_state;
+mod exact;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -9,17 +12,19 @@ use clap::Args;
 use results::{RunDirectory, shell_word};
 use store_cli::Failure;
 
-use super::check_options::JudgeArguments;
-use super::execution::{Execution, conclude};
-use super::invocation::{command_name, runs_option};
-use super::recording::{ExactArguments, replay_exactly};
-use super::reproduction::replay::check_state;
-use super::reproduction::{Kind, Reproduction, Unpack, missing_state};
-use super::result::{Reporter, ResultOptions};
-use super::single_run::{create_directory, execute};
-use super::snapshot::{Origin, SnapshotOptions};
-use super::{exit_code, network, print_error, say, style};
+use self::crash_state::check_state;
+use self::exact::{ExactArguments, replay_exactly};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::check::JudgeArguments;
+use crate::options::execution::{Execution, conclude};
+use crate::options::preflight;
+use crate::options::reproduction::{Kind, Reproduction, Unpack, missing_state};
+use crate::options::single_run::{create_directory, execute};
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{Origin, SnapshotOptions};
 use crate::plan::Plan;
 use crate::trials::luck::{BugRate, Passes};
 use crate::trials::{self, Outcome, Seeds};
@@ -132,9 +137,9 @@ fn replay_plan(
         print_error(&format!("note: {note}"));
     }
     plan.suite.pcap |= pcap;
-    network::check(&plan.suite, *network_mode)?;
+    preflight::check(&plan.suite, *network_mode)?;
     if *record {
-        network::check_recordable(&plan.suite)?;
+        preflight::check_recordable(&plan.suite)?;
     }
     if *times > 1
         || arguments.rate.is_some()

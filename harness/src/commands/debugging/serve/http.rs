@@ -23,8 +23,8 @@ use tokio::net::TcpListener;
 
 use super::reply::{Refusal, Reply};
 use super::site::{HTML, Site};
-use crate::cli::print_error;
 use crate::cluster::tasks::{spawn, spawn_blocking};
+use crate::output::console::print_error;
 
 /// The names of this machine. Any port may follow, because a tunnel can change it.
 const LOCAL: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];

@@ -27,8 +27,9 @@ use tokio::net::TcpListener;
 
 use self::root::Root;
 use self::site::Site;
-use super::{default_runs, say};
 use crate::cluster::tasks::{block_on, spawn};
+use crate::output::console::say;
+use crate::output::invocation::default_runs;
 use crate::run::progress::signals::{Interrupted, interrupted};
 
 const EXAMPLES: &str = "\

@@ -14,9 +14,11 @@ use results::{RunInfo, Style};
 use store_cli::Failure;
 
 use super::{BenchArguments, NO_THRESHOLDS, Prepared, case, interruption, machine};
-use crate::cli::execution::Execution;
-use crate::cli::result::{Reporter, ResultOptions, refuse_known_gaps};
-use crate::cli::{exit_code, print_error, say, style};
+use crate::options::execution::Execution;
+use crate::options::waive::refuse_known_gaps;
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::bench::{Benchmark, Pace};
 use crate::trials::Seeds;
 use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};

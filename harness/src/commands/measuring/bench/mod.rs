@@ -18,11 +18,16 @@ use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use super::input::{seed, suite_text};
-use super::result::{Reporter, ResultOptions, WaiveOption, refuse_known_gaps};
-use super::{command_line, exit_code, network, print_error, say, style};
-use crate::cli::terminal::Terminal;
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::input::{seed, suite_text};
+use crate::options::preflight;
+use crate::options::waive::{WaiveOption, refuse_known_gaps};
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::terminal::Terminal;
 use crate::plan::Plan;
 use crate::plan::bench::{Benchmark, Options, Threshold};
 use crate::plan::seed::Seed;
@@ -115,8 +120,8 @@ fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
     refuse_known_gaps(benchmark.lack_of_samples(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
-    network::check(&plan.suite, arguments.network_mode)?;
-    super::profile::warn_about_measurements();
+    preflight::check(&plan.suite, arguments.network_mode)?;
+    warn_about_measurements();
     Ok(Prepared { info: info(arguments, &benchmark, &plan), text, benchmark, plan, addresses })
 }
 
@@ -220,7 +225,7 @@ fn machine() -> String {
         .join("/");
     let name = field("model name").unwrap_or(std::env::consts::ARCH);
     let count = std::thread::available_parallelism().map_or(0, usize::from);
-    let build = if super::profile::IS_OPTIMIZED { "" } else { ", with an unoptimized schism" };
+    let build = if IS_OPTIMIZED { "" } else { ", with an unoptimized schism" };
     format!("{count} × {name} ({numbers}){build}")
 }
 

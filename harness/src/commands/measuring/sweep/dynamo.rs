@@ -13,9 +13,9 @@ use results::sweep::dynamo::Tradeoffs;
 use store_cli::Failure;
 
 use super::{RunnerOptions, add_cases, read_file};
-use crate::cli::execution::conclude;
-use crate::cli::result::{Reporter, ResultOptions};
-use crate::cli::{print_error, say, style};
+use crate::options::execution::conclude;
+use crate::output::console::{print_error, say, style};
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::suite::Embedded;
 use crate::targets::registry;
 use crate::trials::sweep::{DynamoTable, Measurements, Subject};

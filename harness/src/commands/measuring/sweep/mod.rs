@@ -15,10 +15,13 @@ use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
 
-use super::execution::{Execution, conclude};
-use super::result::{Reporter, ResultOptions, WaiveOption};
-use super::{command_line, print_error, say, style};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{Execution, conclude};
+use crate::options::waive::WaiveOption;
+use crate::output::console::{print_error, say, say_verbatim, style};
+use crate::output::invocation::command_line;
+use crate::output::profile::warn_about_measurements;
+use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::suite::{Embedded, SuiteError};
 use crate::plan::words::duration_or_seconds;
 use crate::trials::executor::read_results;
@@ -96,7 +99,7 @@ struct RunnerOptions {
 impl RunnerOptions {
     /// Creates the sweep's directory, and starts its time limit.
     fn prepare(&self, reporter: &mut Reporter) -> Result<Runner, Failure> {
-        super::profile::warn_about_measurements();
+        warn_about_measurements();
         let runner = Runner {
             seeds: self.execution.seeds(),
             home: reporter.home(&self.runs)?,
@@ -117,7 +120,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     if arguments.print {
         let table = arguments.axes.table().map_err(Failure::usage)?;
         table.compose(&faults).map_err(Failure::usage)?;
-        super::say_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
+        say_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
     }
     arguments.result.report("sweep", |reporter| run_cells(arguments, &faults, reporter))

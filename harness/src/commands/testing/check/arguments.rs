@@ -10,10 +10,12 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use itertools::Itertools as _;
 
+use super::Source;
 use super::names::{FormatName, NamedProperty, Tuples, models, promises};
-use crate::cli::check_options::JudgeArguments;
-use crate::cli::result::{ResultOptions, WaiveOption};
-use crate::cli::snapshot::SnapshotOptions;
+use crate::options::check::JudgeArguments;
+use crate::options::waive::WaiveOption;
+use crate::output::result::ResultOptions;
+use crate::output::snapshot::SnapshotOptions;
 
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
@@ -241,7 +243,7 @@ impl CheckArguments {
         } else {
             anyhow::ensure!(
                 !self.snapshot.is_given()
-                    || self.histories.len() == 1 && super::Source::is_at(&self.histories[0]),
+                    || self.histories.len() == 1 && Source::is_at(&self.histories[0]),
                 "for several histories, give --snapshot a directory, such as snapshots/"
             );
         }

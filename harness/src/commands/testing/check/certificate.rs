@@ -11,8 +11,8 @@ use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undeci
 use store_cli::OutputGuard;
 
 use super::selection::{Selected, is_about};
-use crate::cli::print_error;
-use crate::cli::reproduction::Reproduction;
+use crate::options::reproduction::Reproduction;
+use crate::output::console::print_error;
 
 /// Refuses a `path` that holds anything but an earlier certificate.
 pub(super) fn guard_output(guard: &OutputGuard, path: &Path) -> Result<()> {

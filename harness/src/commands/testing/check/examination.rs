@@ -17,8 +17,8 @@ use super::reading::{self, Reading};
 use super::selection::{self, Selected};
 use super::source::Source;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
-use crate::cli::print_error;
-use crate::cli::reproduction::Reproduction;
+use crate::options::reproduction::Reproduction;
+use crate::output::console::print_error;
 
 /// The name of the finding with the gaps of a history's files.
 const INPUT: &str = "input";

@@ -10,8 +10,8 @@ use serde::Serialize;
 
 use super::MESSAGE_CHARS;
 use super::selection::Selected;
-use crate::cli::result::Reporter;
-use crate::cli::style;
+use crate::output::console::style;
+use crate::output::result::Reporter;
 
 /// The result for one history, as `--json` prints it.
 #[derive(Serialize)]

@@ -21,10 +21,10 @@ pub(crate) use self::arguments::CheckArguments;
 use self::history_result::HistoryResult;
 use self::selection::Selected;
 use self::source::Source;
-use super::result::Reporter;
-use super::snapshot::Origin;
-use super::{exit_code, print_error, say};
-use crate::cli::failure::failure_text;
+use crate::output::console::{hold_text, print_error, say};
+use crate::output::failure::{exit_code, failure_text};
+use crate::output::result::Reporter;
+use crate::output::snapshot::Origin;
 
 /// Largest number of characters of a path or an error that is printed.
 const MESSAGE_CHARS: usize = 2_000;
@@ -51,7 +51,7 @@ fn check_all(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.snapshot.is_given() && !arguments.normalized && !arguments.result.json {
-        super::console::hold_text();
+        hold_text();
     }
     let mut all = Vec::new();
     for path in paths {

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use checker::{Format, History, HistoryError, Independent, Options, Order};
 
-use crate::cli::{print_error, profile};
+use crate::output::console::print_error;
+use crate::output::profile;
 
 /// Interval at which progress is printed.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);

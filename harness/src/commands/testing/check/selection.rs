@@ -11,7 +11,7 @@ use results::printable::one_line;
 use store_cli::Failure;
 
 use super::arguments::{CheckArguments, ONLY_BANKS};
-use crate::cli::reproduction::Reproduction;
+use crate::options::reproduction::Reproduction;
 
 /// The checks of a keyspace on which the verdicts of all its properties depend.
 const EVIDENCE: [&str; 2] = ["activity", "evidence"];

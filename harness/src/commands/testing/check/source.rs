@@ -13,7 +13,7 @@ use results::RunDirectory;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::cli::reproduction::{Reproduction, Unpack};
+use crate::options::reproduction::{Reproduction, Unpack};
 
 /// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
 const DEPTH: usize = 3;

@@ -7,9 +7,11 @@ use results::batch::{Run, Scope};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::cli::execution::conclude;
-use crate::cli::result::Reporter;
-use crate::cli::{command_name, exit_code, print_error, say, style};
+use crate::options::execution::conclude;
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_name;
+use crate::output::result::Reporter;
 use crate::plan::Plan;
 use crate::plan::fault::{CrashKind, FaultSpec};
 use crate::plan::suite::Suite;

@@ -6,9 +6,11 @@ use crash::{Monitor, Options, Search, SubjectSpec};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::cli::crash_sandbox::failure;
-use crate::cli::result::Reporter;
-use crate::cli::{command_line, exit_code, print_error, say, style};
+use crate::options::crash_sandbox::failure;
+use crate::output::console::{print_error, say, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::result::Reporter;
 use crate::trials::crash_points::server;
 use crate::trials::executor::{Executor, Stop};
 
@@ -53,6 +55,6 @@ pub(super) fn search(
 }
 
 /// Runs the hidden command of a worker.
-pub(in crate::cli) fn worker() -> Result<u8, Failure> {
+pub(crate) fn worker() -> Result<u8, Failure> {
     crash::serve(server::open).map(|()| 0).map_err(failure)
 }

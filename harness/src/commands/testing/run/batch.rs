@@ -1,6 +1,4 @@
-//! `schism run` with several suites or seeds, and `schism merge`: batches of runs with one set of reports.
-
-mod merge;
+//! `schism run` with several suites or seeds: a batch of runs with one set of reports.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -11,15 +9,17 @@ use clap::Args;
 use results::batch::Run;
 use store_cli::Failure;
 
-pub(super) use self::merge::{MergeArguments, merge};
-use super::execution::Execution;
-use super::input::seed;
-use super::result::{Output, Reporter};
-use super::run_options::RunOptions;
-use super::snapshot::SnapshotDirectory;
-use super::{command_name, github, network, print_error};
-use crate::cli::failure::failure_text;
-use crate::cli::terminal::Terminal;
+use super::options::RunOptions;
+use crate::options::execution::Execution;
+use crate::options::input::seed;
+use crate::options::preflight;
+use crate::output::console::print_error;
+use crate::output::failure::failure_text;
+use crate::output::github;
+use crate::output::invocation::command_name;
+use crate::output::result::{Output, Reporter};
+use crate::output::snapshot::SnapshotDirectory;
+use crate::output::terminal::Terminal;
 use crate::run::pipeline::setup;
 use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
 use crate::trials::{Seeds, home};
@@ -183,7 +183,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
 
 fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
-    network::check(&suite, arguments.network_mode)?;
+    preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
     let healthy = if arguments.healthy { " --control" } else { "" };
     let (network_mode, judge) = (arguments.network_mode.words(), arguments.judge.words());

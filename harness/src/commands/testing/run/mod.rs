@@ -2,22 +2,27 @@
 //!
 //! Usage errors are reported before the first namespace is created.
 
+mod batch;
+mod options;
+
 use std::path::PathBuf;
 
 use clap::Args;
 use results::shell_word;
 use store_cli::Failure;
 
-use super::batch::{self, BatchArguments};
-use super::input::seed;
-use super::invocation::{command_name, runs_option};
-use super::result::{Reporter, ResultOptions};
-use super::run_options::RunOptions;
-use super::single_run::{create_directory, execute, plan_text, with_known_failures};
-use super::snapshot::{Origin, SnapshotOptions};
-use super::terminal::Terminal;
-use super::{github, help, network, say};
+use self::batch::BatchArguments;
+use self::options::RunOptions;
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::input::seed;
+use crate::options::preflight;
+use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
+use crate::output::console::{hold_text, say, say_verbatim};
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::terminal::Terminal;
+use crate::output::{github, help};
 use crate::plan::Plan;
 use crate::run::pipeline::setup;
 
@@ -64,7 +69,7 @@ pub(crate) fn run(
             "run",
             snapshot.after(Origin::Live, |reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
-                    super::console::hold_text();
+                    hold_text();
                     run_one(source, options, reporter)
                 }
                 _ => Err(Failure::usage(anyhow::anyhow!(
@@ -86,14 +91,14 @@ pub(crate) fn run(
 
 fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
     let suite = arguments.load(source)?;
-    network::check(&suite, arguments.network_mode)?;
+    preflight::check(&suite, arguments.network_mode)?;
     Ok(Plan::resolve(suite, seed(arguments.seed)?))
 }
 
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
-    super::say_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
+    say_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
 }
 
 /// Runs a suite in this process.

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::Failure;
 
-use super::check_options::JudgeArguments;
-use super::input::load_suite_with;
-use super::result::WaiveOption;
-use super::variables::Variables;
-use super::{default_runs, network};
 use crate::cluster::network_mode::NetworkMode;
+use crate::options::check::JudgeArguments;
+use crate::options::input::load_suite_with;
+use crate::options::preflight;
+use crate::options::variables::Variables;
+use crate::options::waive::WaiveOption;
+use crate::output::invocation::default_runs;
 use crate::plan::suite::Suite;
 
 #[derive(Debug, Args)]
@@ -55,7 +56,7 @@ impl RunOptions {
         suite.pcap |= self.pcap;
         suite.waive.extend_from_slice(&self.waive.waivers);
         if self.record {
-            network::check_recordable(&suite)?;
+            preflight::check_recordable(&suite)?;
         }
         if self.healthy && suite.bug.is_none() {
             let message =
