@@ -2,7 +2,6 @@
 //!
 //! This module imports neither `options` nor a command.
 
-pub(crate) mod comparison;
 pub(crate) mod console;
 pub(crate) mod failure;
 pub(crate) mod github;

@@ -14,6 +14,7 @@ pub(crate) mod search;
 mod seeds;
 pub(crate) mod selftest;
 pub(crate) mod shrink;
+pub(crate) mod site;
 pub(crate) mod subject;
 pub(crate) mod sweep;
 

@@ -1,21 +1,4 @@
 //! `schism serve`: shows the runs below a directory in a browser on this machine.
-//!
-//! ```text
-//! http    accepts connections on 127.0.0.1, and refuses requests for other hosts
-//! site    answers a path and a query: the list, a difference, a timeline, a file
-//! index   finds the runs; `listed_run` reads one
-//! root    keeps every path within the directory
-//! ```
-//!
-//! The server only reads. Its pages are rendered by [`results::browse`].
-
-mod difference;
-mod http;
-mod index;
-mod listed_run;
-mod reply;
-mod root;
-mod site;
 
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -25,12 +8,11 @@ use clap::Args;
 use store_cli::Failure;
 use tokio::net::TcpListener;
 
-use self::root::Root;
-use self::site::Site;
 use crate::cluster::tasks::{block_on, spawn};
-use crate::output::console::say;
+use crate::output::console::{print_error, say};
 use crate::output::invocation::default_runs;
 use crate::run::progress::signals::{Interrupted, interrupted};
+use crate::trials::site::{self, Root, Site};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -69,7 +51,7 @@ async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
     let listener = listener.with_context(advice).map_err(Failure::usage)?;
     let address = listener.local_addr().map_err(Failure::harness)?;
     say(&format!("The runs in {} are at http://{address}/ until Ctrl-C.", directory.display()))?;
-    spawn(http::serve(listener, site));
+    spawn(site::serve(listener, site, print_error));
     match interrupted().await {
         signal if signal.is::<Interrupted>() => Ok(0),
         error => Err(Failure::harness(error)),

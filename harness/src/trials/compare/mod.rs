@@ -15,6 +15,7 @@ mod pages;
 mod ratio;
 mod ruling;
 mod side;
+pub(crate) mod text;
 mod turns;
 
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@ use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use results::{Style, align_columns, gaps};
 
-use crate::trials::compare::{Change, Comparison, FigureChange, PropertyChange, Quantity};
+use super::{Change, Comparison, FigureChange, PropertyChange, Quantity};
 
 /// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
 pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {

@@ -9,7 +9,7 @@ use results::browse::{Catalogue, Difference, ListedRun, Query, State};
 use super::listed_run::{PLAN, plan};
 use super::reply::Refusal;
 use super::root::Root;
-use crate::output::comparison::{figure_cells, summary};
+use crate::trials::compare::text::{figure_cells, summary};
 use crate::trials::compare::{Comparison, FigureChange, PropertyChange, flatten};
 
 /// Renders the difference of the two runs that `query` has chosen.

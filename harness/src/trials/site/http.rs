@@ -21,10 +21,9 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 
+use super::pages::{HTML, Site};
 use super::reply::{Refusal, Reply};
-use super::site::{HTML, Site};
 use crate::cluster::tasks::{spawn, spawn_blocking};
-use crate::output::console::print_error;
 
 /// The names of this machine. Any port may follow, because a tunnel can change it.
 const LOCAL: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
@@ -42,7 +41,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 type Body = UnsyncBoxBody<Bytes, io::Error>;
 
 /// Answers requests until the task is dropped.
-pub(super) async fn serve(listener: TcpListener, site: Site) {
+pub(crate) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str)) {
     let site = Arc::new(site);
     loop {
         match listener.accept().await {
@@ -55,7 +54,7 @@ pub(super) async fn serve(listener: TcpListener, site: Site) {
                 spawn(builder.serve_connection(TokioIo::new(stream), service));
             }
             Err(error) => {
-                print_error(&format!("failed to accept a connection: {error}"));
+                on_error(&format!("failed to accept a connection: {error}"));
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }

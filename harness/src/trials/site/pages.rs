@@ -22,13 +22,13 @@ pub(super) const HTML: &str = "text/html; charset=utf-8";
 
 /// All pages and files of one directory.
 #[derive(Debug)]
-pub(super) struct Site {
+pub(crate) struct Site {
     root: Root,
     index: Mutex<Index>,
 }
 
 impl Site {
-    pub(super) fn new(root: Root) -> Site {
+    pub(crate) fn new(root: Root) -> Site {
         Site { root, index: Mutex::default() }
     }
 

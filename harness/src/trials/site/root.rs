@@ -8,7 +8,7 @@ use results::RunDirectory;
 
 /// The directory below which files are served.
 #[derive(Debug)]
-pub(super) struct Root {
+pub(crate) struct Root {
     /// As the user named it.
     pub(super) name: String,
     /// Absolute, and without links.
@@ -16,7 +16,7 @@ pub(super) struct Root {
 }
 
 impl Root {
-    pub(super) fn open(directory: &Path) -> Result<Root> {
+    pub(crate) fn open(directory: &Path) -> Result<Root> {
         RunDirectory::open(directory).context("failed to serve runs")?;
         let name = directory.display().to_string();
         let path = directory.canonicalize().with_context(|| format!("failed to open {name}"))?;
