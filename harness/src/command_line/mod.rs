@@ -193,7 +193,7 @@ fn run_command_line() -> u8 {
     ) {
         invocation::register_secrets();
     }
-    let done = match arguments.command {
+    let result = match arguments.command {
         None => run::run(&run::RunArguments::default()),
         Some(Command::Run(arguments)) => run::run(&arguments),
         Some(Command::Merge(arguments)) => {
@@ -241,7 +241,7 @@ fn run_command_line() -> u8 {
         Some(Command::Agent(arguments)) => agent::agent(&arguments),
         Some(Command::Contain(arguments)) => contain::contain(&arguments),
     };
-    done.unwrap_or_else(|failure| {
+    result.unwrap_or_else(|failure| {
         print_error(&failure_text(&failure));
         failure.code
     })

@@ -11,7 +11,7 @@ const TIME_BUDGET: Duration = Duration::from_mins(1);
 
 /// Options of every command that checks a history.
 #[derive(Clone, Copy, Debug, Args)]
-pub(crate) struct JudgeArguments {
+pub(crate) struct CheckerOptions {
     /// Time limit for checks that search for an order of the operations, per history. What is undecided by then is
     /// unknown (exit code 2); violations found by then count. 0s skips the searches
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
@@ -21,13 +21,13 @@ pub(crate) struct JudgeArguments {
     pub(crate) verbose: bool,
 }
 
-impl Default for JudgeArguments {
-    fn default() -> JudgeArguments {
-        JudgeArguments { time_budget: TIME_BUDGET, verbose: false }
+impl Default for CheckerOptions {
+    fn default() -> CheckerOptions {
+        CheckerOptions { time_budget: TIME_BUDGET, verbose: false }
     }
 }
 
-impl JudgeArguments {
+impl CheckerOptions {
     /// Returns the time limit.
     pub(crate) fn time_budget(self) -> Duration {
         self.time_budget

@@ -8,7 +8,7 @@ use checker::Verdict;
 use clap::Args;
 use store_cli::Failure;
 
-use super::check::JudgeArguments;
+use super::check::CheckerOptions;
 use crate::cluster::network_mode::NetworkMode;
 use crate::output::console::print_error;
 use crate::output::failure::exit_code;
@@ -20,7 +20,7 @@ use crate::trials::executor::{Executor, Stop};
 const GRACE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default, PartialEq, Args)]
-pub(crate) struct Execution {
+pub(crate) struct ExecutorOptions {
     /// Seeds to run: a range such as 101..120, both ends included, or a count such as 20 for 1..20
     #[arg(long, value_name = "SEEDS")]
     pub(crate) seeds: Option<Seeds>,
@@ -44,7 +44,7 @@ fn jobs(text: &str) -> Result<Jobs, &'static str> {
     }
 }
 
-impl Execution {
+impl ExecutorOptions {
     /// *Requires* a default for `--seeds`.
     pub(crate) fn seeds(&self) -> Seeds {
         self.seeds.expect("the command sets a default")
@@ -60,11 +60,11 @@ impl Execution {
     pub(crate) fn graceful_executor(
         &self,
         network_mode: NetworkMode,
-        judge: JudgeArguments,
+        checkers: CheckerOptions,
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(network_mode)?;
-        executor.options.extend(judge.words().split_whitespace().map(str::to_owned));
-        executor.grace = judge.time_budget().saturating_add(GRACE);
+        executor.options.extend(checkers.words().split_whitespace().map(str::to_owned));
+        executor.grace = checkers.time_budget().saturating_add(GRACE);
         Ok(executor)
     }
 }

@@ -68,7 +68,7 @@ pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
     }
     let parsed = Suite::parse_with(name, &text, values).and_then(|suite| {
         let checked = store_options::refuse_ignored(&text, &suite.cluster);
-        checked.map(|()| suite).map_err(|mistake| SuiteError::meaning(name, &text, mistake))
+        checked.map(|()| suite).map_err(|error| SuiteError::meaning(name, &text, error))
     });
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
@@ -87,11 +87,11 @@ pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
     })
 }
 
-pub(crate) fn seed(asked: Option<u64>) -> Result<u64, Failure> {
-    if let Some(seed) = asked {
+pub(crate) fn seed(requested: Option<u64>) -> Result<u64, Failure> {
+    if let Some(seed) = requested {
         return Ok(seed);
     }
     // 32 bits keep the seed short enough to type.
-    let drawn = rand::rngs::SysRng.try_next_u32().context("failed to generate a seed");
-    Ok(u64::from(drawn.map_err(Failure::harness)?))
+    let random = rand::rngs::SysRng.try_next_u32().context("failed to generate a seed");
+    Ok(u64::from(random.map_err(Failure::harness)?))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use store_cli::Failure;
 
-use super::execution::Execution;
+use super::execution::ExecutorOptions;
 use crate::cluster::network_mode::NetworkMode;
 use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::words::duration_or_seconds;
@@ -16,7 +16,7 @@ use crate::trials::search::Search;
 #[command(mut_arg("jobs", |it| it.default_value("2")))]
 pub(crate) struct SearchOptions {
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     /// Time to repeat a suite until its expected violation appears; a number alone is seconds
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
     timeout: Duration,

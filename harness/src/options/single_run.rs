@@ -10,7 +10,7 @@ use results::{RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Ending;
 
-use super::check::JudgeArguments;
+use super::check::CheckerOptions;
 use crate::cluster::network_mode::NetworkMode;
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
@@ -47,18 +47,18 @@ pub(crate) fn execute(
     network_mode: NetworkMode,
     is_recorded: bool,
     repeat: &str,
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
 ) -> Result<u8, Failure> {
     print_header(plan, directory, repeat);
     if !is_recorded {
-        return with_pipeline(plan, directory, repeat, judge, |it| it.execute(network_mode));
+        return with_pipeline(plan, directory, repeat, checkers, |it| it.execute(network_mode));
     }
     let ending =
         recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
     // The reports show the command that replays the run exactly.
     let path = shell_word(directory.path());
-    let repeat = format!("{} replay --exact {path}{}", command_name(), judge.words());
-    check_run(plan, directory, &ending, &repeat, judge, None)
+    let repeat = format!("{} replay --exact {path}{}", command_name(), checkers.words());
+    check_run(plan, directory, &ending, &repeat, checkers, None)
 }
 
 /// Checks the history of a run that has ended, writes the reports, and returns the exit code.
@@ -67,28 +67,28 @@ pub(crate) fn check_run(
     directory: &RunDirectory,
     ending: &Ending,
     repeat: &str,
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     progress: Option<Arc<Progress>>,
 ) -> Result<u8, Failure> {
-    with_pipeline(plan, directory, repeat, judge, |it| it.check(ending, progress))
+    with_pipeline(plan, directory, repeat, checkers, |it| it.check(ending, progress))
 }
 
 fn with_pipeline(
     plan: &Plan,
     directory: &RunDirectory,
     repeat: &str,
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     work: impl FnOnce(&Pipeline<'_>) -> anyhow::Result<Verdict>,
 ) -> Result<u8, Failure> {
     let pipeline = Pipeline {
         plan,
         directory,
         repeat,
-        time_budget: judge.time_budget(),
+        time_budget: checkers.time_budget(),
         is_child: is_child(),
         observer: &Terminal,
         on_checked: &|summary, findings| {
-            print_verdict(summary, findings, directory, judge.verbose).map_err(|it| it.error)
+            print_verdict(summary, findings, directory, checkers.verbose).map_err(|it| it.error)
         },
     };
     work(&pipeline).map(exit_code).map_err(Failure::harness)

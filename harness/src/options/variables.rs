@@ -8,13 +8,13 @@ use crate::output::invocation::assignment;
 use crate::plan::suite::variables::Values;
 
 #[derive(Debug, Default, Args)]
-pub(crate) struct Variables {
+pub(crate) struct VariableOptions {
     /// Set a variable of the suite; may be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, String)>,
 }
 
-impl Variables {
+impl VariableOptions {
     pub(crate) fn values(&self) -> Values {
         self.set.iter().cloned().collect()
     }

@@ -27,7 +27,7 @@ fn held() -> MutexGuard<'static, Option<Vec<String>>> {
     HELD.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Holds back what [`say`] gets, until [`release_text`].
+/// Holds back what [`print_text`] gets, until [`release_text`].
 pub(crate) fn hold_text() {
     *held() = Some(Vec::new());
 }
@@ -35,7 +35,7 @@ pub(crate) fn hold_text() {
 /// Prints the text that was held back if it is `needed`, and holds no more.
 pub(crate) fn release_text(needed: bool) -> Result<(), Failure> {
     let texts = held().take().filter(|_| needed);
-    texts.iter().flatten().try_for_each(|it| say(it))
+    texts.iter().flatten().try_for_each(|it| print_text(it))
 }
 
 /// Turns off all colours, also those of `--help`, under `TERM=dumb`. `anstream` alone keeps them if `CI` is set.
@@ -46,7 +46,7 @@ pub(crate) fn respect_dumb_terminal() {
 }
 
 /// Whether standard output is a terminal, and neither `NO_COLOR` nor `TERM` forbids colours.
-fn takes_colours() -> bool {
+fn supports_colours() -> bool {
     io::stdout().is_terminal() && AutoStream::choice(&io::stdout()) != ColorChoice::Never
 }
 
@@ -58,11 +58,11 @@ pub(crate) fn style() -> Style {
     }
     let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
     let style = columns.map_or(Style::PLAIN, |columns| Style::PLAIN.within(columns));
-    if takes_colours() { style.coloured() } else { style }
+    if supports_colours() { style.coloured() } else { style }
 }
 
 /// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
-pub(crate) fn say(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     if let Some(texts) = &mut *held() {
         texts.push(text.to_owned());
         return Ok(());
@@ -76,11 +76,11 @@ pub(crate) fn say(text: &str) -> Result<(), Failure> {
 
 /// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
 pub(crate) fn print_data(text: &str) -> Result<(), Failure> {
-    say_verbatim(&printable::for_log(text, takes_colours()))
+    print_verbatim(&printable::for_log(text, supports_colours()))
 }
 
 /// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
-pub(crate) fn say_verbatim(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_verbatim(text: &str) -> Result<(), Failure> {
     status_line::clear();
     match writeln!(io::stdout().lock(), "{text}") {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -88,7 +88,7 @@ pub(crate) fn say_verbatim(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line to standard error, escaped as by [`say`].
+/// Prints a line to standard error, escaped as by [`print_text`].
 pub(crate) fn print_error(text: &str) {
     status_line::print_above(&printable::for_log(text, false));
 }

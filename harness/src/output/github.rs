@@ -47,15 +47,15 @@ fn annotate(annotations: impl IntoIterator<Item = Annotation>) {
     }
 }
 
-/// Reports an error that ends a command. A mistake in a suite is annotated at its line.
+/// Reports an error that ends a command. An error in a suite is annotated at its line.
 pub(crate) fn publish_failure(failure: &Failure) {
     if !is_active() {
         return;
     }
     let mut annotation =
         Annotation::new(Severity::Error, "schism", &secrets::mask(&failure_text(failure)));
-    if let Some(mistake) = failure.error.downcast_ref::<SuiteError>() {
-        (annotation.file, annotation.line) = (suite_file(mistake.file()), mistake.line());
+    if let Some(error) = failure.error.downcast_ref::<SuiteError>() {
+        (annotation.file, annotation.line) = (suite_file(error.file()), error.line());
     }
     status_line::print_above(&annotation.to_string());
     add_to_summary(&annotation.markdown(), "schism failed.");

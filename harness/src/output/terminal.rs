@@ -4,7 +4,7 @@ use checker::Finding;
 use results::{RunDirectory, Summary};
 use store_cli::Failure;
 
-use super::console::{print_error, say, style};
+use super::console::{print_error, print_text, style};
 use crate::plan::Plan;
 use crate::run::pipeline::RunObserver;
 use crate::run::progress::status_line;
@@ -33,5 +33,5 @@ pub(crate) fn print_verdict(
 ) -> Result<(), Failure> {
     status_line::clear();
     let render = if is_verbose { results::verdict_text } else { results::brief_verdict_text };
-    say(&render(summary, findings, &directory.report_html(), style()))
+    print_text(&render(summary, findings, &directory.report_html(), style()))
 }

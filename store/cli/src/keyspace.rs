@@ -11,7 +11,7 @@ use store::cluster::topology::DEFAULT_KEYSPACE;
 
 use crate::Failure;
 use crate::access::ServerArguments;
-use crate::members::{Wait, ask, request_change, run};
+use crate::members::{WaitOption, request_change, run, send_request};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyspaceCommand {
@@ -25,21 +25,21 @@ pub(crate) enum KeyspaceCommand {
     #[command(mut_arg("r", |it| it.default_value("QUORUM")), mut_arg("w", |it| it.default_value("QUORUM")))]
     Add {
         #[command(flatten)]
-        target: Target,
+        target: KeyspaceArguments,
         #[command(flatten)]
-        settings: Settings,
+        settings: KeyspaceSettings,
     },
     /// Change settings of a keyspace; with values, its policy only from register or lww to consensus
     Alter {
         #[command(flatten)]
-        target: Target,
+        target: KeyspaceArguments,
         #[command(flatten)]
-        settings: Settings,
+        settings: KeyspaceSettings,
     },
     /// Drop a keyspace; keys with its prefix then belong to `default`
     Drop {
         #[command(flatten)]
-        target: Target,
+        target: KeyspaceArguments,
         /// Delete its values; without this it must be empty
         #[arg(long)]
         accept_loss: bool,
@@ -47,18 +47,18 @@ pub(crate) enum KeyspaceCommand {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Target {
+pub(crate) struct KeyspaceArguments {
     #[command(flatten)]
     server: ServerArguments,
     /// Name of the keyspace: the part of its keys before the first colon, or `default`
     name: String,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitOption,
 }
 
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) struct Settings {
+pub(crate) struct KeyspaceSettings {
     /// Conflict resolution policy
     #[arg(long, value_parser = ["register", "siblings", "lww", "consensus"])]
     policy: Option<String>,
@@ -85,7 +85,7 @@ pub(crate) struct Settings {
     max_siblings: Option<usize>,
 }
 
-impl Settings {
+impl KeyspaceSettings {
     /// Returns the settings that were given, as YAML.
     fn to_yaml(&self) -> Result<String> {
         let mut fields: serde_yaml::Mapping = serde_yaml::from_value(serde_yaml::to_value(self)?)?;
@@ -111,7 +111,7 @@ pub(crate) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
                 ("DROP-KEYSPACE", target, accept_loss.then(|| "ACCEPT-LOSS".to_owned()))
             }
         };
-        let Target { server, name, wait } = target;
+        let KeyspaceArguments { server, name, wait } = target;
         let server = &server.endpoint()?;
         let before = fetch(server).await?;
         let request: Vec<&str> = [verb, name].into_iter().chain(last.as_deref()).collect();
@@ -125,7 +125,7 @@ pub(crate) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
 }
 
 async fn fetch(server: &Endpoint) -> Result<Keyspaces> {
-    let Reply::Bulk(text) = ask(server, &["KV.KEYSPACES"]).await? else {
+    let Reply::Bulk(text) = send_request(server, &["KV.KEYSPACES"]).await? else {
         bail!("KV.KEYSPACES did not return a string")
     };
     yaml::parse(&text).context("KV.KEYSPACES did not return keyspaces")

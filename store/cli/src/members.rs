@@ -1,4 +1,4 @@
-//! `schism store members` and the commands that change the members of a cluster that works.
+//! `schism store members` and the commands that change the membership of a running cluster.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -16,15 +16,15 @@ use crate::access::ServerArguments;
 use crate::host::host;
 
 /// Timeout for the answer to a change. The members must agree, and may first have to read a whole keyspace.
-const DECISION: Duration = Duration::from_mins(5);
+const CHANGE_TIMEOUT: Duration = Duration::from_mins(5);
 /// Timeout for any other answer.
-const ANSWER: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Interval at which the members that a change waits for are named.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// A command stops waiting once its member has not answered for this long.
-const ABSENCE: Duration = Duration::from_mins(1);
-/// Pause between two looks at the progress of a change.
-const LOOK: Duration = Duration::from_millis(100);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(1);
+/// Pause between two polls of the progress of a change.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Arguments of `schism store members`
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ pub(crate) struct LeaveArguments {
     #[arg(value_name = "NODE")]
     node: String,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitOption,
 }
 
 /// Arguments of `schism store remove`
@@ -57,7 +57,7 @@ pub(crate) struct RemoveArguments {
     #[arg(long)]
     accept_loss: bool,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitOption,
 }
 
 /// Arguments of `schism store weight`
@@ -72,7 +72,7 @@ pub(crate) struct WeightArguments {
     #[arg(value_name = "WEIGHT")]
     weight: u32,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitOption,
 }
 
 /// Arguments of `schism store cancel`
@@ -81,32 +81,32 @@ pub(crate) struct CancelArguments {
     #[command(flatten)]
     server: ServerArguments,
     #[command(flatten)]
-    wait: Wait,
+    wait: WaitOption,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Wait {
+pub(crate) struct WaitOption {
     /// Return once the change has started, without waiting for it to complete
     #[arg(long)]
     pub(crate) no_wait: bool,
 }
 
-/// Prints the members of the cluster, and what the asked one believes of them.
+/// Prints the members of the cluster, and their health as the contacted member sees it.
 pub(crate) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
     run(async {
         let server = &arguments.server.endpoint()?;
-        let rows = ask(server, &["KV.MEMBERS"]).await?;
+        let rows = send_request(server, &["KV.MEMBERS"]).await?;
         let map = map(server).await?;
-        Ok(host().align_columns(&table(&rows)?) + &state(&map) + &awaited(&rows))
+        Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
     })
 }
 
-/// Takes out a member that works.
+/// Decommissions a live member.
 pub(crate) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
     change(&arguments.server, &["LEAVE", &arguments.node], &arguments.wait)
 }
 
-/// Takes out a dead member.
+/// Removes a dead member.
 pub(crate) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
     let mut request = vec!["REMOVE", &arguments.node];
     request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
@@ -132,7 +132,7 @@ pub(crate) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Fail
     Ok(0)
 }
 
-fn change(server: &ServerArguments, request: &[&str], wait: &Wait) -> Result<u8, Failure> {
+fn change(server: &ServerArguments, request: &[&str], wait: &WaitOption) -> Result<u8, Failure> {
     run(async { request_change(&server.endpoint()?, request, wait).await })
 }
 
@@ -140,13 +140,13 @@ fn change(server: &ServerArguments, request: &[&str], wait: &Wait) -> Result<u8,
 pub(crate) async fn request_change(
     server: &Endpoint,
     request: &[&str],
-    wait: &Wait,
+    wait: &WaitOption,
 ) -> Result<String> {
     // Fails soon if the member does not answer at all.
-    ask(server, &["PING"]).await?;
-    ask(server, &[&["KV.CHANGE"], request].concat()).await?;
+    send_request(server, &["PING"]).await?;
+    send_request(server, &[&["KV.CHANGE"], request].concat()).await?;
     if wait.no_wait {
-        return Ok(state(&map(server).await?));
+        return Ok(describe_change(&map(server).await?));
     }
     // The removal of a joiner cancels its join.
     until_complete(server, matches!(request[0], "CANCEL" | "REMOVE")).await
@@ -158,11 +158,11 @@ async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<Strin
     let (mut answered, mut reported) = (start, start);
     let (mut last_state, mut last_awaited) = (String::new(), String::new());
     loop {
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
         let map = match map(server).await {
             Ok(map) => map,
             // The asked member may be paused or restarted meanwhile.
-            Err(_) if answered.elapsed() < ABSENCE => continue,
+            Err(_) if answered.elapsed() < UNREACHABLE_TIMEOUT => continue,
             Err(error) => bail!(
                 "{error:#}; the change continues: ask another member with `schism store members`"
             ),
@@ -175,12 +175,12 @@ async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<Strin
         if !expects_cancel && map.change.as_ref().is_some_and(|change| change.cancelled) {
             bail!("the change was cancelled");
         }
-        print_if_new(state(&map), &mut last_state);
+        print_if_new(describe_change(&map), &mut last_state);
         if reported.elapsed() > REPORT_INTERVAL
-            && let Ok(rows) = ask(server, &["KV.MEMBERS"]).await
+            && let Ok(rows) = send_request(server, &["KV.MEMBERS"]).await
         {
             reported = Instant::now();
-            print_if_new(awaited(&rows), &mut last_awaited);
+            print_if_new(awaited_members(&rows), &mut last_awaited);
         }
     }
 }
@@ -194,7 +194,7 @@ fn print_if_new(progress: String, last: &mut String) {
 }
 
 /// One line for each member that the cluster waits for.
-fn awaited(rows: &Reply) -> String {
+fn awaited_members(rows: &Reply) -> String {
     let Reply::Array(rows) = rows else { return String::new() };
     let lines = rows.iter().filter_map(fields).filter_map(|member| {
         let (node, why) = (text(member.get("node")?), text(member.get("awaited")?));
@@ -211,23 +211,23 @@ async fn has_settled(server: &Endpoint) -> Result<bool> {
 }
 
 pub(crate) async fn info(server: &Endpoint) -> Result<String> {
-    Ok(text(&ask(server, &["INFO"]).await?))
+    Ok(text(&send_request(server, &["INFO"]).await?))
 }
 
-pub(crate) async fn ask(server: &Endpoint, request: &[&str]) -> Result<Reply> {
-    let timeout = if request[0] == "KV.CHANGE" { DECISION } else { ANSWER };
+pub(crate) async fn send_request(server: &Endpoint, request: &[&str]) -> Result<Reply> {
+    let timeout = if request[0] == "KV.CHANGE" { CHANGE_TIMEOUT } else { REQUEST_TIMEOUT };
     host().request(server, request, timeout).await
 }
 
 async fn map(server: &Endpoint) -> Result<ClusterMap> {
-    let Reply::Bulk(text) = ask(server, &["KV.MAP"]).await? else {
+    let Reply::Bulk(text) = send_request(server, &["KV.MAP"]).await? else {
         bail!("KV.MAP did not return a string")
     };
     yaml::parse(&text).context("KV.MAP did not return a map")
 }
 
-/// Describes the step of a change of members that is under way, in one line.
-fn state(map: &ClusterMap) -> String {
+/// Describes the step of a membership change that is under way, in one line.
+fn describe_change(map: &ClusterMap) -> String {
     let Some(change) = &map.change else {
         let dead = map.dead.iter().map(|node| format!("{node} was declared dead"));
         let dead = dead.collect::<Vec<_>>().join(", ");
@@ -291,7 +291,9 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
         let field = |name: &str| fields.get(name).map_or_else(String::new, |reply| text(reply));
         let share: f64 = field("share").parse().unwrap_or_default();
         let missed = match fields.get("suspected-by") {
-            Some(Reply::Array(observers)) => observers.iter().map(observer).collect::<Vec<_>>(),
+            Some(Reply::Array(observers)) => {
+                observers.iter().map(describe_observer).collect::<Vec<_>>()
+            }
             _ => Vec::new(),
         };
         lines.push(vec![
@@ -318,7 +320,7 @@ fn site(datacentre: &str, rack: &str) -> String {
 }
 
 /// A member that misses another, and for how long.
-fn observer(reply: &Reply) -> String {
+fn describe_observer(reply: &Reply) -> String {
     match reply {
         Reply::Array(pair) if pair.len() == 2 => {
             format!("{} for {} s", text(&pair[0]), text(&pair[1]))

@@ -14,18 +14,18 @@ use crate::members::{
 };
 use crate::{Failure, HARNESS_FAILED, access, keyspace, recover, up};
 
-/// Exit code if damage was found.
-const DAMAGED: u8 = 1;
+/// Exit code if corruption was found.
+const CORRUPTION_FOUND: u8 = 1;
 
 /// Arguments of `schism store`
 #[derive(Debug, Args)]
-#[command(after_help = WHERE)]
+#[command(after_help = AFTER_HELP)]
 pub struct StoreArguments {
     #[command(subcommand)]
     command: StoreCommand,
 }
 
-const WHERE: &str = "\
+const AFTER_HELP: &str = "\
 `inspect` and `verify` only read and take no lock, so the node may be running. Corruption
 is reported with file and byte offset, and the rest is still read.
 
@@ -46,10 +46,10 @@ enum StoreCommand {
     /// Start a cluster on this machine, and run it until Ctrl-C
     Up(up::UpArguments),
     /// List manifest, tables and log, and check whether the storage engine would start
-    #[command(after_help = INSPECT)]
+    #[command(after_help = INSPECT_HELP)]
     Inspect(DirectoryArguments),
     /// Read every block of the tables and every record of the log, and report corruption
-    #[command(after_help = VERIFY)]
+    #[command(after_help = VERIFY_HELP)]
     Verify(DirectoryArguments),
     #[command(flatten)]
     Data(crate::backup::BackupCommand),
@@ -72,7 +72,7 @@ enum StoreCommand {
     HashPassword(access::HashArguments),
 }
 
-const INSPECT: &str = "\
+const INSPECT_HELP: &str = "\
 A read searches the newest data first: records replayed from the log, then the tables by level.
 `removed` counts tombstones. Stored keys begin with \"d\" (data: keyspace, 0x00, key), \"h\" (hints for
 a node that was down: node, 0x00, number) or \"m\" (the node's own metadata: name).
@@ -83,7 +83,7 @@ So does a node when it starts: it exits if a key cannot be read, even if its eng
 Exit codes: 0 no corruption was seen, 1 something is corrupted or unreadable, 254 there is no such
 directory or no data in it, 255 the directory cannot be listed.";
 
-const VERIFY: &str = "\
+const VERIFY_HELP: &str = "\
 A corrupted block is reported with the range of keys that it may have held. Only other replicas can
 restore them; `schism store salvage` recovers the rest. A torn record at the end of the log is not
 corruption: a crash leaves one, and its write was never acknowledged.
@@ -102,8 +102,8 @@ struct DirectoryArguments {
 pub fn run_store_command(arguments: &StoreArguments) -> Result<u8, Failure> {
     match &arguments.command {
         StoreCommand::Up(arguments) => up::up(arguments),
-        StoreCommand::Inspect(arguments) => look(arguments),
-        StoreCommand::Verify(arguments) => read_all(arguments),
+        StoreCommand::Inspect(arguments) => inspect_directory(arguments),
+        StoreCommand::Verify(arguments) => verify_directory(arguments),
         StoreCommand::Data(command) => crate::backup::run(command),
         StoreCommand::Members(arguments) => members::members(arguments),
         StoreCommand::Leave(arguments) => members::leave(arguments),
@@ -116,40 +116,40 @@ pub fn run_store_command(arguments: &StoreArguments) -> Result<u8, Failure> {
     }
 }
 
-fn look(arguments: &DirectoryArguments) -> Result<u8, Failure> {
+fn inspect_directory(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     require_directory(arguments)?;
-    let mut seen =
-        inspect(Arc::new(SystemDisk), &arguments.directory).map_err(|error| failed(&error))?;
-    require_engine(&seen)?;
+    let mut report = inspect(Arc::new(SystemDisk), &arguments.directory)
+        .map_err(|error| engine_failure(&error))?;
+    require_engine(&report)?;
     // These files belong to the node, so the engine reports them as unknown.
     let known = [store::cluster::identity::FILE_NAME, store::node::SEAL_FILE];
-    seen.strangers.retain(|name| !known.contains(&name.as_str()));
-    host().print(&seen.to_string())?;
-    if matches!(seen.start, Start::Succeeds) && seen.damage().next().is_some() {
+    report.strangers.retain(|name| !known.contains(&name.as_str()));
+    host().print(&report.to_string())?;
+    if matches!(report.start, Start::Succeeds) && report.damage().next().is_some() {
         host().print(
             "A node repairs this corruption from the other replicas when it finds it, or at `KV.REPAIR`.\n\
              If there are none, `schism store salvage` recovers what is readable.\n",
         )?;
     }
-    let is_damaged = seen.damage().next().is_some() || matches!(seen.start, Start::Fails(_));
-    Ok(if is_damaged { DAMAGED } else { 0 })
+    let is_corrupt = report.damage().next().is_some() || matches!(report.start, Start::Fails(_));
+    Ok(if is_corrupt { CORRUPTION_FOUND } else { 0 })
 }
 
-fn read_all(arguments: &DirectoryArguments) -> Result<u8, Failure> {
+fn verify_directory(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     require_directory(arguments)?;
     let bar = crate::backup::progress_bar("verifying", 0);
     let mut draw = |progress: Progress| {
         bar.set_length(progress.bytes);
         bar.set_position(progress.bytes_done);
     };
-    let seen = verify(Arc::new(SystemDisk), &arguments.directory, &mut draw);
+    let report = verify(Arc::new(SystemDisk), &arguments.directory, &mut draw);
     drop(bar);
-    let seen = seen.map_err(|error| failed(&error))?;
-    require_engine(&seen.inspection)?;
-    host().print(&seen.to_string())?;
-    Ok(match (seen.is_sound(), seen.is_damaged()) {
+    let report = report.map_err(|error| engine_failure(&error))?;
+    require_engine(&report.inspection)?;
+    host().print(&report.to_string())?;
+    Ok(match (report.is_sound(), report.is_damaged()) {
         (true, _) => 0,
-        (_, true) => DAMAGED,
+        (_, true) => CORRUPTION_FOUND,
         _ => HARNESS_FAILED,
     })
 }
@@ -167,15 +167,15 @@ fn require_directory(arguments: &DirectoryArguments) -> Result<(), Failure> {
     }
 }
 
-fn require_engine(seen: &Inspection) -> Result<(), Failure> {
-    if seen.is_engine() {
+fn require_engine(report: &Inspection) -> Result<(), Failure> {
+    if report.is_engine() {
         return Ok(());
     }
-    let path = seen.path.display();
+    let path = report.path.display();
     let hint = "it holds neither MANIFEST nor LOCK, nor a log or table";
     Err(Failure::usage(anyhow!("{path} is not the data directory of a node: {hint}")))
 }
 
-fn failed(error: &store::storage::engine::EngineError) -> Failure {
+fn engine_failure(error: &store::storage::engine::EngineError) -> Failure {
     Failure::harness(anyhow!("failed to {error}"))
 }

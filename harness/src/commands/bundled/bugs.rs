@@ -3,7 +3,7 @@
 use clap::Args;
 use store_cli::Failure;
 
-use crate::output::console::say;
+use crate::output::console::print_text;
 use crate::plan::suite::Embedded;
 
 /// Arguments of `schism bugs`
@@ -13,7 +13,7 @@ pub(crate) struct BugsArguments {
     bug: Option<store::Bug>,
 }
 
-const HOW: &str = "\
+const USAGE_HINT: &str = "\
 Each bug has an embedded suite of the same name that finds it:
   schism run NAME              run it with the bug in every node: invalid
   schism run NAME --control    run it without the bug: valid
@@ -22,13 +22,15 @@ To plant a bug in a suite of your own, write `bug: NAME`.";
 /// Prints every bug, or one with its suite.
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(true)?;
-    let asked = |bug: &&store::Bug| arguments.bug.is_none_or(|asked| asked == **bug);
-    for bug in store::Bug::ALL.iter().filter(asked) {
-        say(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
+    let is_requested = |bug: &&store::Bug| arguments.bug.is_none_or(|it| it == **bug);
+    for bug in store::Bug::ALL.iter().filter(is_requested) {
+        print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }
     match arguments.bug.and_then(|bug| Embedded::named(bug.name())) {
-        Some(suite) => say(&format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text)),
-        None => say(HOW),
+        Some(suite) => {
+            print_text(&format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text))
+        }
+        None => print_text(USAGE_HINT),
     }?;
     Ok(0)
 }

@@ -12,7 +12,7 @@ use store_cli::Failure;
 
 use crate::options::execution::conclude;
 use crate::options::search::SearchOptions;
-use crate::output::console::{print_error, say, say_verbatim, style};
+use crate::output::console::{print_error, print_text, print_verbatim, style};
 use crate::output::result::Reporter;
 use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
 use crate::trials::sweep::{Cell, Grid, Table, Tally};
@@ -61,11 +61,12 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
 /// Returns the table, and the numbers of the selected cells.
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     let matrix = read(arguments).map_err(Failure::usage)?;
-    known(&arguments.row, &names(&matrix.configurations), "row")?;
+    require_known(&arguments.row, &names(&matrix.configurations), "row")?;
     let names = names(&matrix.faults);
     let columns = &arguments.column;
-    known(columns, &names, "column")?;
-    let among = |asked: &[String], name: &String| asked.is_empty() || asked.contains(name);
+    require_known(columns, &names, "column")?;
+    let among =
+        |requested: &[String], name: &String| requested.is_empty() || requested.contains(name);
     let is_asked =
         |cell: &Cell| among(&arguments.row, &cell.configuration) && among(columns, &cell.fault);
     let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
@@ -96,7 +97,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let text = render(&matrix, &tallies);
     let scope = search.executor.scope();
     reporter.add_table(&name, &text, &scope);
-    say(format!("{text}\n{}", scope.text(style())).trim_end())?;
+    print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(Tally::agreement));
     let kept = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
@@ -124,8 +125,8 @@ fn names(headings: &[Heading]) -> Vec<&str> {
 }
 
 /// Returns an error for the first name in `asked` that is not in `known`.
-fn known(asked: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
-    match asked.iter().find(|name| !known.contains(&name.as_str())) {
+fn require_known(requested: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
+    match requested.iter().find(|name| !known.contains(&name.as_str())) {
         None => Ok(()),
         Some(name) => {
             let known = known.join(", ");
@@ -142,7 +143,7 @@ fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (number, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;
-        say_verbatim(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
+        print_verbatim(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
     }
     Ok(0)
 }

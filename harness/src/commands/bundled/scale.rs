@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::{AccessArguments, Failure, OutputGuard};
 
-use crate::output::console::say;
+use crate::output::console::print_text;
 use crate::run::pipeline::until_signal;
 use crate::run::progress::signals::Interrupted;
-use crate::targets::bundled::scale::{Controller, PolicyFile, is_log};
+use crate::targets::bundled::scale::{PolicyFile, ScaleController, is_log};
 
-const POLICY: &str = "\
+const AFTER_HELP: &str = "\
 The policy is a YAML file (docs/store/scaling.md has every key):
 
   cluster: [127.0.0.1:7000]                    # where clients reach some members
@@ -39,7 +39,7 @@ Exit codes: 0 ended by a signal, 254 the policy is invalid, 255 no member was re
 
 /// Arguments of `schism scale`
 #[derive(Debug, Args)]
-#[command(after_help = POLICY)]
+#[command(after_help = AFTER_HELP)]
 pub(crate) struct ScaleArguments {
     /// The policy: a YAML file
     #[arg(value_name = "POLICY.yaml")]
@@ -64,13 +64,13 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
         .allow_only("--log", &log, "a log of decisions", || is_log(&log))
         .map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
-    let print = |text: &str| say(text).map_err(|failure| failure.error);
-    let mut controller =
-        Controller::new(policy, options, &log, print, arguments.dry_run).map_err(Failure::usage)?;
-    let ended = until_signal(async { controller.run().await.map(|never| match never {}) });
-    match ended {
+    let print = |text: &str| print_text(text).map_err(|failure| failure.error);
+    let mut controller = ScaleController::new(policy, options, &log, print, arguments.dry_run)
+        .map_err(Failure::usage)?;
+    let result = until_signal(async { controller.run().await.map(|never| match never {}) });
+    match result {
         Err(error) if error.is::<Interrupted>() => {
-            say("stopped; all nodes keep running")?;
+            print_text("stopped; all nodes keep running")?;
             Ok(0)
         }
         Err(error) => Err(Failure::harness(error)),

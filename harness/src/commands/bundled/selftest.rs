@@ -10,7 +10,7 @@ use store_cli::Failure;
 
 use crate::options::execution::conclude;
 use crate::options::search::SearchOptions;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::result::Reporter;
 use crate::trials::selftest::{run_trials, table};
 
@@ -56,7 +56,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     }
     let text = table(&rows);
     reporter.add_table("", &text, &scope);
-    say(format!("{text}\n{}", scope.text(style())).trim_end())?;
+    print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(crate::trials::selftest::Row::verdict));
     let kept = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()

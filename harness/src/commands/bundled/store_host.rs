@@ -8,13 +8,13 @@ use futures_util::future::LocalBoxFuture;
 use store_cli::{Endpoint, Failure, Host, Reply};
 use workloads::connection::Connection;
 
-use crate::output::console::{print_error, say};
+use crate::output::console::{print_error, print_text};
 
 pub(crate) struct StoreHost;
 
 impl Host for StoreHost {
     fn print(&self, text: &str) -> Result<(), Failure> {
-        say(text)
+        print_text(text)
     }
 
     fn print_error(&self, text: &str) {

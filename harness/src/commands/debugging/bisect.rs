@@ -10,9 +10,9 @@ use results::batch::Run;
 use store_cli::Failure;
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::execution::{Execution, conclude};
+use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, read_plan};
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::default_runs;
 use crate::output::result::{Reporter, ResultOptions};
@@ -54,7 +54,7 @@ pub(crate) struct BisectArguments {
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     times: u8,
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     /// Keep the runs below this directory; without it and --results, they are removed
     #[arg(long, value_name = "DIR", conflicts_with = "results")]
     runs: Option<PathBuf>,
@@ -148,5 +148,5 @@ fn search(
         scope,
         ..case
     });
-    say(&answer).map(|()| exit_code(verdict))
+    print_text(&answer).map(|()| exit_code(verdict))
 }

@@ -8,8 +8,8 @@ use clap::Args;
 use results::Bundle;
 use store_cli::Failure;
 
-use crate::options::reproduction::{Reproduction, Unpack};
-use crate::output::console::{print_error, say};
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::output::console::{print_error, print_text};
 
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]
@@ -35,7 +35,7 @@ pub(crate) struct BundleArguments {
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
     let includes: Result<Vec<_>> = arguments.include.iter().map(|it| resolve_include(it)).collect();
-    let reproduction = Reproduction::open(&arguments.run, Unpack::Temporarily)?;
+    let reproduction = Reproduction::open(&arguments.run, UnpackLocation::Temporarily)?;
     let name = reproduction.bundle_name()?;
     let screen = reproduction.screen()?;
     let mut bundle = reproduction.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
@@ -44,7 +44,7 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
     }
     let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
     write(&bundle, &name, &out).map_err(Failure::usage)?;
-    say(&format!("Bundle  {}", out.display())).map(|()| 0)
+    print_text(&format!("Bundle  {}", out.display())).map(|()| 0)
 }
 
 fn resolve_include(path: &Path) -> Result<PathBuf> {
@@ -56,7 +56,8 @@ fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {
     let file = File::create_new(out)
         .with_context(|| format!("failed to create {} (see --out)", out.display()))?;
     // An error of standard output is reported with the last line.
-    let list = |path: &Path, bytes: u64| drop(say(&format!("{bytes:>10}  {}", path.display())));
+    let list =
+        |path: &Path, bytes: u64| drop(print_text(&format!("{bytes:>10}  {}", path.display())));
     let written = bundle.write(name, &file, &list).inspect_err(|_| drop(fs::remove_file(out)));
     written.with_context(|| format!("failed to write {}", out.display()))?;
     for warning in &bundle.warnings {

@@ -13,7 +13,7 @@ use results::events::{Filter, OutputFormat, RunEvents};
 use store_cli::Failure;
 
 use crate::output::console::print_error;
-use crate::output::result::Output;
+use crate::output::result::ResultFormat;
 use crate::run::judge::read_history;
 
 const HELP: &str = "\
@@ -52,7 +52,7 @@ pub(crate) struct LogsArguments {
     to: Option<i64>,
     /// What to print; both forms of JSON have an object for each event, on a line of its own
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
-    output: Output,
+    output: ResultFormat,
     /// Short for --output json
     #[arg(long)]
     json: bool,
@@ -100,7 +100,9 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
     let format = match arguments {
         LogsArguments { trace: true, .. } => OutputFormat::Trace,
         LogsArguments { json: true, .. }
-        | LogsArguments { output: Output::Json | Output::Ndjson, .. } => OutputFormat::Json,
+        | LogsArguments { output: ResultFormat::Json | ResultFormat::Ndjson, .. } => {
+            OutputFormat::Json
+        }
         _ => OutputFormat::Text,
     };
     let mut out = BufWriter::new(io::stdout().lock());

@@ -9,13 +9,13 @@ use results::batch::Status;
 use results::printable::one_line;
 use store_cli::Failure;
 
-use crate::options::check::JudgeArguments;
-use crate::options::reproduction::{Reproduction, Unpack};
-use crate::output::console::{hold_text, say, style};
+use crate::options::check::CheckerOptions;
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::output::console::{hold_text, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::default_runs;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::output::terminal::print_verdict;
 use crate::run::judge;
 use crate::run::pipeline::write_reports;
@@ -30,7 +30,7 @@ pub(crate) struct ReportArguments {
     #[arg(long)]
     run_checkers: bool,
     #[command(flatten)]
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     #[command(flatten)]
     result: ResultOptions,
     #[command(flatten)]
@@ -40,12 +40,12 @@ pub(crate) struct ReportArguments {
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     arguments.result.report(
         "report",
-        arguments.snapshot.after(Origin::Recorded, |reporter| {
+        arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
             if arguments.snapshot.is_given() {
                 hold_text();
             }
             let reproduction =
-                Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
+                Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
             // The new reports must mask what the old ones did.
             let screen = reproduction.screen()?;
             let verdict = match reproduction.findings_without_history() {
@@ -88,13 +88,13 @@ fn report_history(
         info.repeat = reproduction.replay_command();
     }
     let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
-    let budget = arguments.judge.start();
+    let budget = arguments.checkers.start();
     let mut findings =
         reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
     reproduction.keep_violations(&mut findings);
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
-    print_verdict(&summary, &findings, &directory, arguments.judge.verbose)?;
+    print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
     // The user's command under `up` may be the only result.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
@@ -113,7 +113,7 @@ fn report_findings(
     let path = reproduction.directory()?.junit();
     let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
-    say(&format!(
+    print_text(&format!(
         "{}\nReport  {}",
         results::findings_text(findings, &[], style()),
         path.display()

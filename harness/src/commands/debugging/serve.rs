@@ -9,10 +9,10 @@ use store_cli::Failure;
 use tokio::net::TcpListener;
 
 use crate::cluster::tasks::{block_on, spawn};
-use crate::output::console::{print_error, say};
+use crate::output::console::{print_error, print_text};
 use crate::output::invocation::default_runs;
 use crate::run::progress::signals::{Interrupted, interrupted};
-use crate::trials::site::{self, Root, Site};
+use crate::trials::site::{self, DocumentRoot, Site};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -34,13 +34,13 @@ pub(crate) struct ServeArguments {
 
 /// Serves the directory until SIGINT or SIGTERM.
 pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
-    let root = Root::open(&arguments.directory).map_err(Failure::usage)?;
+    let root = DocumentRoot::open(&arguments.directory).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::harness)?;
-    let ended = block_on(&runtime, listen(Site::new(root), arguments));
-    // A page of a long history may still be in the making, and nobody waits for it.
+    let result = block_on(&runtime, listen(Site::new(root), arguments));
+    // A page of a long history may still be rendering, and is no longer needed.
     runtime.shutdown_background();
-    ended
+    result
 }
 
 async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
@@ -50,7 +50,10 @@ async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
         || format!("failed to listen on 127.0.0.1:{port} (choose another one with --port)");
     let listener = listener.with_context(advice).map_err(Failure::usage)?;
     let address = listener.local_addr().map_err(Failure::harness)?;
-    say(&format!("The runs in {} are at http://{address}/ until Ctrl-C.", directory.display()))?;
+    print_text(&format!(
+        "The runs in {} are at http://{address}/ until Ctrl-C.",
+        directory.display()
+    ))?;
     spawn(site::serve(listener, site, print_error));
     match interrupted().await {
         signal if signal.is::<Interrupted>() => Ok(0),

@@ -10,16 +10,16 @@ use results::{Bundle, shell_word};
 use store_cli::{Failure, OutputGuard};
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::execution::Execution;
-use crate::options::reproduction::{Reproduction, Unpack};
-use crate::output::console::{print_error, say};
+use crate::options::execution::ExecutorOptions;
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::output::console::{print_error, print_text};
 use crate::output::invocation::{command_name, default_runs};
 use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::words::duration_or_seconds;
 use crate::trials;
 use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 
-const HOW: &str = "\
+const AFTER_HELP: &str = "\
 The whole plan is replayed first, and no plan is saved unless it has failed.
 
 Each candidate is run several times, and must show the same anomaly in most of these runs. The
@@ -28,7 +28,7 @@ until the bug is fixed, and then with 0, or with 2 if the server now refuses its
 
 /// Arguments of `schism shrink`
 #[derive(Debug, Args)]
-#[command(after_help = HOW)]
+#[command(after_help = AFTER_HELP)]
 pub(crate) struct ShrinkArguments {
     /// Directory or bundle of an invalid run
     directory: PathBuf,
@@ -36,7 +36,7 @@ pub(crate) struct ShrinkArguments {
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
     /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
-    #[arg(long, value_name = "DURATION", value_parser = budget)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_budget)]
     time_limit: Option<Duration>,
     /// Runs of each candidate; more than half must show the anomaly
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
@@ -52,10 +52,10 @@ pub(crate) struct ShrinkArguments {
 }
 
 /// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
-fn budget(text: &str) -> Result<Duration, String> {
-    const LONGEST: Duration = Duration::from_hours(7 * 24);
+fn parse_budget(text: &str) -> Result<Duration, String> {
+    const BUDGET_MAX: Duration = Duration::from_hours(7 * 24);
     let budget = duration_or_seconds(text)?;
-    if budget > LONGEST { Err("at most a week, 604800s".to_owned()) } else { Ok(budget) }
+    if budget > BUDGET_MAX { Err("at most a week, 604800s".to_owned()) } else { Ok(budget) }
 }
 
 /// Shrinks the plan of a run, and writes the result.
@@ -64,7 +64,8 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
 }
 
 fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let reproduction = Reproduction::open(&arguments.directory, Unpack::Below(&default_runs()))?;
+    let reproduction =
+        Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
     reproduction.require_shrinkable()?;
     let directory = reproduction.directory()?;
     let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
@@ -86,7 +87,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         deadline: begun + arguments.time_limit.unwrap_or(default_limit),
         scratch: trials::home(&out.with_file_name("shrinking")),
         out: out.clone(),
-        executor: Execution::default().executor(arguments.network_mode)?,
+        executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
     let wanted = Wanted { checker: arguments.checker.as_deref(), signature: None };
     let smallest = how.carry_out(plan, &directory, wanted, &print_error);
@@ -95,14 +96,14 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     })?;
     let size = told(&plan);
     let faults = faults_of(&plan);
-    say(&format!("{kind}: {size}, {faults}, in {:.0?}", begun.elapsed()))?;
-    say(&format!("Fails   in {rate}"))?;
-    say(&format!("Plan    {}", out.display()))?;
+    print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", begun.elapsed()))?;
+    print_text(&format!("Fails   in {rate}"))?;
+    print_text(&format!("Plan    {}", out.display()))?;
     let repeat =
         format!("{} replay {}{}", command_name(), shell_word(&out), arguments.network_mode.words());
-    say(&format!("Repeat  {repeat}"))?;
+    print_text(&format!("Repeat  {repeat}"))?;
     if let Some(bundle) = reproduction.working_directory() {
-        say(&format!("        in {}", bundle.display()))?;
+        print_text(&format!("        in {}", bundle.display()))?;
     }
     if arguments.result.results.is_some() {
         let copy = reporter.home(&default_runs())?.join("smallest.yaml");

@@ -11,7 +11,7 @@ use sandbox::clock::find_program;
 use sandbox::isolation::attach;
 use store_cli::Failure;
 
-use super::client::{CLUSTER_VARIABLE, Client};
+use super::client::{CLUSTER_VARIABLE, ControlClient};
 use super::sockets::DIRECTORY_VARIABLE;
 use crate::run::nemesis::control::Attachment;
 
@@ -25,7 +25,7 @@ pub(super) fn command_or_shell(words: &[OsString]) -> Command {
 /// Runs `command` until it exits or `connection` closes.
 pub(super) fn run_attached(
     command: &mut Command,
-    client: &Client,
+    client: &ControlClient,
     attachment: &Attachment,
     connection: &UnixStream,
 ) -> Result<attach::Exit, Failure> {

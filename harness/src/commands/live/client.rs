@@ -24,7 +24,7 @@ pub(super) struct ClusterOption {
 }
 
 impl ClusterOption {
-    pub(super) fn find(&self) -> Result<Client> {
+    pub(super) fn find(&self) -> Result<ControlClient> {
         let sockets = SocketDirectory::open()?;
         let running = sockets.running()?;
         let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_VARIABLE).ok());
@@ -40,16 +40,16 @@ impl ClusterOption {
                 running.join(", ")
             ),
         };
-        Ok(Client { sockets, name })
+        Ok(ControlClient { sockets, name })
     }
 }
 
-pub(super) struct Client {
+pub(super) struct ControlClient {
     pub(super) sockets: SocketDirectory,
     pub(super) name: String,
 }
 
-impl Client {
+impl ControlClient {
     pub(super) fn call(&self, request: &Request) -> Result<Answer, Failure> {
         self.receive(&self.send(request)?)
     }

@@ -8,16 +8,16 @@ use clap::Args;
 use serde_json::json;
 use store_cli::Failure;
 
-use super::client::{Client, ClusterOption};
+use super::client::{ClusterOption, ControlClient};
 use super::steps;
 use crate::output::console::print_data;
-use crate::output::result::Output;
+use crate::output::result::ResultFormat;
 use crate::plan::words::duration_or_seconds;
 use crate::run::nemesis::control::{Answer, Request, StepRequest};
 use crate::run::pipeline::without_repeated_causes;
 use crate::run::progress::status_line;
 
-const CALLS: &str = "\
+const AFTER_HELP: &str = "\
 Calls:
   status                    Nodes, leaders and active faults
   show KEY                  The replicas of a key in the bundled store
@@ -38,7 +38,7 @@ Exit codes: 0 done, 1 timed out or failed, 254 refused, 255 the cluster has stop
 
 /// Arguments of `schism ctl`
 #[derive(Debug, Args)]
-#[command(after_help = CALLS, arg_required_else_help = true)]
+#[command(after_help = AFTER_HELP, arg_required_else_help = true)]
 pub(crate) struct CtlArguments {
     /// A call from the list below, or the name of a fault
     call: String,
@@ -54,7 +54,7 @@ pub(crate) struct CtlArguments {
     no_wait: bool,
     /// What to print: text (default) or json
     #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true)]
-    output: Option<Output>,
+    output: Option<ResultFormat>,
     /// Short for --output json
     #[arg(long, conflicts_with = "output")]
     json: bool,
@@ -62,7 +62,7 @@ pub(crate) struct CtlArguments {
 
 pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
     let result = with_progress(&|| call(arguments));
-    let is_json = arguments.json || arguments.output.unwrap_or_default() != Output::Text;
+    let is_json = arguments.json || arguments.output.unwrap_or_default() != ResultFormat::Text;
     match &result {
         Ok(answer) if is_json => print_data(&answer.json.to_string())?,
         Ok(answer) if !answer.text.is_empty() => print_data(&answer.text)?,
@@ -90,7 +90,7 @@ fn call(arguments: &CtlArguments) -> Result<Answer, Failure> {
     client.call(&request)
 }
 
-fn node_names(client: &Client) -> Result<Vec<String>, Failure> {
+fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
     let attachment = client.receive_attachment(&client.send(&Request::Attach)?)?;
     Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
 }

@@ -179,7 +179,7 @@ mod tests {
         for source in suites.chain(registry::BUILT_IN.iter().map(|it| it.name)).chain([BUNDLED]) {
             let mut suite = load(&[source.to_owned()], &Values::new()).unwrap();
             separate_keyspaces(&mut suite).unwrap();
-            validate(&suite).unwrap_or_else(|mistake| panic!("{source}: {mistake}"));
+            validate(&suite).unwrap_or_else(|error| panic!("{source}: {error}"));
         }
     }
 

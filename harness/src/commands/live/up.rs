@@ -20,20 +20,20 @@ use sandbox::isolation::attach::{Background, NetworkAccess};
 use store_cli::{Failure, HARNESS_FAILED};
 
 use super::attach::{command_or_shell, run_attached};
-use super::client::Client;
+use super::client::ControlClient;
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::check::JudgeArguments;
+use crate::options::check::CheckerOptions;
 use crate::options::input::seed;
 use crate::options::preflight;
 use crate::options::single_run::{check_run, create_directory, with_known_failures};
-use crate::options::variables::Variables;
+use crate::options::variables::VariableOptions;
 use crate::options::waive::WaiveOption;
 use crate::output::console::print_error;
 use crate::output::failure::{exit_code, failure_text};
 use crate::output::invocation::{command_line_with, command_name, quote, runs_option};
-use crate::output::result::{Output, Reporter, ResultOptions};
+use crate::output::result::{Reporter, ResultFormat, ResultOptions};
 use crate::output::terminal::Terminal;
 use crate::plan::Plan;
 use crate::plan::fault::Tag;
@@ -72,9 +72,9 @@ pub(crate) struct UpArguments {
     no_workload: bool,
     /// Do not prepare the servers for these faults
     #[arg(long, value_enum, value_name = "FAULTS", value_delimiter = ',')]
-    without: Vec<Preparation>,
+    without: Vec<FaultPreparation>,
     #[command(flatten)]
-    variables: Variables,
+    variables: VariableOptions,
     /// Random seed; generated if omitted
     #[arg(long)]
     seed: Option<u64>,
@@ -85,7 +85,7 @@ pub(crate) struct UpArguments {
     #[arg(long, value_name = "MODE", value_enum, default_value_t)]
     network_mode: NetworkMode,
     #[command(flatten)]
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     #[command(flatten)]
     waive: WaiveOption,
     #[command(flatten)]
@@ -94,13 +94,13 @@ pub(crate) struct UpArguments {
 
 /// Faults for which a server must start in a special way.
 #[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
-enum Preparation {
+enum FaultPreparation {
     Clock,
     Disk,
 }
 
 /// A session that is about to start.
-struct Launch<'a> {
+struct PendingSession<'a> {
     arguments: &'a UpArguments,
     /// The basis of the saved suite. It has its workloads even if the session runs none.
     suite: Suite,
@@ -118,12 +118,12 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
         let without_steps = Plan::resolve(Recording::default().to_suite(&plan.suite), plan.seed);
         let directory = create_directory(&without_steps, &arguments.runs, reporter)?;
-        let launch = Launch { arguments, suite, plan, directory };
+        let launch = PendingSession { arguments, suite, plan, directory };
         let Some(harness) = Background::fork().map_err(Failure::harness)? else {
             return launch.run_harness(listener, reporter);
         };
         drop(listener);
-        let client = Client { sockets, name };
+        let client = ControlClient { sockets, name };
         launch.run_command(&client, &harness);
         let code = harness.wait().map_err(Failure::harness)?;
         // This removes the socket. If it fails, the next listing does.
@@ -166,21 +166,21 @@ impl UpArguments {
     /// Returns the tags of the faults for which the cluster must be prepared.
     fn fault_tags(&self, suite: &Suite) -> Vec<Tag> {
         let mut tags = vec![Tag::CutsLinks, Tag::ChangesMembers];
-        if !self.without.contains(&Preparation::Clock) {
+        if !self.without.contains(&FaultPreparation::Clock) {
             tags.push(Tag::SkewsClock);
         }
         let lacks_fuse =
             suite.cluster.supports(Capability::FileOperations) && !sandbox::disk::has_fuse();
-        if !self.without.contains(&Preparation::Disk) && !lacks_fuse {
+        if !self.without.contains(&FaultPreparation::Disk) && !lacks_fuse {
             tags.push(Tag::InterceptsDisk);
         }
         tags
     }
 }
 
-impl Launch<'_> {
+impl PendingSession<'_> {
     /// Runs the user's command once the cluster is ready, and ends the session. The harness reports its own failures.
-    fn run_command(&self, client: &Client, harness: &Background) {
+    fn run_command(&self, client: &ControlClient, harness: &Background) {
         let Ok(connection) = client.send(&Request::Attach) else { return };
         if matches!(harness.await_readable(connection.as_fd()), Ok(false)) {
             return;
@@ -188,7 +188,7 @@ impl Launch<'_> {
         let result = client.receive_attachment(&connection).and_then(|attachment| {
             self.announce(&client.name, &attachment);
             let mut command = command_or_shell(&self.arguments.command);
-            if self.arguments.result.output() != Output::Text {
+            if self.arguments.result.output() != ResultFormat::Text {
                 command.stdout(std::io::stderr());
             }
             run_attached(&mut command, client, &attachment, &connection)
@@ -233,7 +233,7 @@ impl Launch<'_> {
     }
 
     fn run_harness(&self, listener: UnixListener, reporter: &mut Reporter) -> Result<u8, Failure> {
-        let Launch { arguments, plan, directory, .. } = self;
+        let PendingSession { arguments, plan, directory, .. } = self;
         let session = Session {
             listener,
             scenario: plan.live_scenario().expect("the plan is that of a session").clone(),
@@ -253,7 +253,8 @@ impl Launch<'_> {
             None => Failure::harness(error),
         })?;
         let repeat = self.repeat_command(command_code);
-        let result = check_run(&plan, directory, &ending, &repeat, arguments.judge, Some(progress));
+        let result =
+            check_run(&plan, directory, &ending, &repeat, arguments.checkers, Some(progress));
         let status = reporter.add_run(directory.path(), &arguments.sources.join(" "));
         let verdict_code = with_known_failures(result?, status);
         if status == Some(Status::Invalid) && !plan.suite.workloads.is_empty() {
@@ -292,8 +293,8 @@ impl Launch<'_> {
         } else {
             format!("run {} --seed {}", shell_word(run.join(SAVED_SUITE)), self.plan.seed)
         };
-        let UpArguments { runs, network_mode, judge, .. } = self.arguments;
-        let options = runs_option(runs) + network_mode.words() + &judge.words();
+        let UpArguments { runs, network_mode, checkers, .. } = self.arguments;
+        let options = runs_option(runs) + network_mode.words() + &checkers.words();
         format!("{} {call}{options}", command_name())
     }
 }

@@ -10,10 +10,10 @@ use results::batch::{Run, Scope};
 use store_cli::Failure;
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::execution::{Execution, conclude};
+use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, suite_text};
 use crate::options::waive::{WaiveOption, refuse_known_gaps};
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::profile::warn_about_measurements;
 use crate::output::result::{Reporter, ResultOptions};
@@ -52,7 +52,7 @@ pub(crate) struct CompareArguments {
     #[arg(long)]
     suite: Option<String>,
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     /// Directory for the runs of suites
     #[arg(long, value_name = "DIR", default_value = "runs/compare", conflicts_with = "results")]
     runs: PathBuf,
@@ -140,7 +140,7 @@ fn report(
         .checked
         .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
     reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
-    say((comparison_text(&comparison, &ruling, style()) + &covered).trim_end())
+    print_text((comparison_text(&comparison, &ruling, style()) + &covered).trim_end())
         .map(|()| ruling.verdict())
 }
 
@@ -165,7 +165,7 @@ fn run_both(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let seeds = arguments.execution.seeds();
-    let (mut done, rounds) = (0, seeds.count());
+    let (mut completed, rounds) = (0, seeds.count());
     if !(3..=1000).contains(&rounds) {
         return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
     }
@@ -178,21 +178,22 @@ fn run_both(
         runs,
     };
     let result = turns.execute(|| {
-        done += 1;
-        print_error(&format!("round {done} of {rounds} done"));
+        completed += 1;
+        print_error(&format!("round {completed} of {rounds} done"));
     });
     let [before, after] = turns.sides();
     let has_failed = result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Stop::TimeLimit));
-    if has_failed && done > 0 {
+    if has_failed && completed > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
     }
     let stop = result.is_err().then(|| {
-        Reason::Interrupted
-            .because(format!("the time limit ended the comparison after {done} of {rounds} rounds"))
+        Reason::Interrupted.because(format!(
+            "the time limit ended the comparison after {completed} of {rounds} rounds"
+        ))
     });
     conclude(
-        if has_failed || done == 0 {
+        if has_failed || completed == 0 {
             Verdict::Unknown
         } else {
             report(

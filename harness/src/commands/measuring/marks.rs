@@ -9,7 +9,7 @@ use results::{RunDirectory, Summary};
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::output::console::{print_error, say};
+use crate::output::console::{print_error, print_text};
 use crate::trials::explore::State;
 use crate::trials::read;
 
@@ -34,7 +34,7 @@ pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
             arguments.directory.display()
         )));
     }
-    say(&coverage.text()).map(|()| 0)
+    print_text(&coverage.text()).map(|()| 0)
 }
 
 fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {

@@ -13,7 +13,7 @@ use workloads::{
 };
 
 use crate::cluster::tasks::block_on;
-use crate::output::console::say;
+use crate::output::console::print_text;
 
 const EXAMPLES: &str = "\
 The client is started once for each connection, and speaks JSON lines on its standard input and
@@ -34,12 +34,12 @@ pub(crate) struct AdapterArguments {
 #[derive(Debug, Subcommand)]
 enum AdapterCommand {
     /// Test a client of your own against a running server
-    Check(CheckArguments),
+    Check(AdapterCheckArguments),
 }
 
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-struct CheckArguments {
+struct AdapterCheckArguments {
     /// Address of a server that the client can use; the test writes keys that begin with `register:`
     #[arg(long, value_name = "IP:PORT")]
     node: SocketAddr,
@@ -56,7 +56,7 @@ pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
     let AdapterCommand::Check(arguments) = &arguments.command;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let failed = block_on(&runtime.map_err(Failure::harness)?, check(arguments))?;
-    say(match failed {
+    print_text(match failed {
         0 => "\nThe client follows the protocol.",
         _ => "\nThe client does not follow the protocol.",
     })?;
@@ -64,11 +64,11 @@ pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
 }
 
 /// Runs every test, prints its result, and returns how many have failed.
-async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
+async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
     let mut failed = 0;
     let mut tell = |what: &str, result: Result<()>| {
         failed += usize::from(result.is_err());
-        say(&match result {
+        print_text(&match result {
             Ok(()) => format!("ok      {what}"),
             Err(why) => format!("failed  {what}\n        {why:#}"),
         })
@@ -102,7 +102,7 @@ async fn check(arguments: &CheckArguments) -> Result<usize, Failure> {
     Ok(failed)
 }
 
-fn connector(arguments: &CheckArguments) -> Arc<dyn Connector> {
+fn connector(arguments: &AdapterCheckArguments) -> Arc<dyn Connector> {
     let register = workloads::RegisterOptions::default().build();
     let connector =
         workloads::connector(&*register, &Protocol::Command(arguments.command.clone()), &[]);

@@ -6,7 +6,7 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_op
 use sandbox::doctor::{Outcome, Probe, is_healthy, probe};
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::output::console::say;
+use crate::output::console::print_text;
 
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {
@@ -16,11 +16,11 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
     let (parts, conclusion) = probes.split_at(probes.len() - 1);
     for probe in &[parts, &optional, conclusion].concat() {
         match &probe.outcome {
-            Outcome::Ok(what) => say(&format!("ok      {:<24} {what}", probe.name))?,
+            Outcome::Ok(what) => print_text(&format!("ok      {:<24} {what}", probe.name))?,
             Outcome::Failed { why, remedy } => {
                 let label = if optional.contains(probe) { "missing" } else { "failed " };
-                say(&format!("{label} {:<24} {why}", probe.name))?;
-                say(&format!("        {:<24} remedy: {remedy}", ""))?;
+                print_text(&format!("{label} {:<24} {why}", probe.name))?;
+                print_text(&format!("        {:<24} remedy: {remedy}", ""))?;
             }
         }
     }

@@ -6,7 +6,7 @@ use clap::Args;
 use store_cli::Failure;
 
 use crate::faults::registry::{self, Registered};
-use crate::output::console::{say, style};
+use crate::output::console::{print_text, style};
 use crate::output::help::FAULT_NAME_WIDTH;
 use crate::plan::fault::{Entry, Parameter};
 
@@ -22,7 +22,7 @@ explains the mechanisms, and you can [write a fault in Rust](../guides/library.m
 ";
 
 /// The parameters that every fault has, which follow the list.
-const WHEN: &str = "\
+const COMMON_PARAMETERS: &str = "\
 Every fault needs a duration (`lasting: 1s`), and one key that says when it begins:
   every: 2s              repeatedly; this is the mean time from the end of one to the beginning of
                          the next. It varies by up to half, as does the duration
@@ -63,7 +63,7 @@ fn requirements(entry: &Entry) -> Option<String> {
 /// Prints every fault, or one.
 pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     if arguments.markdown {
-        say(markdown().trim_end())?;
+        print_text(markdown().trim_end())?;
         return Ok(0);
     }
     let is_asked = |entry: &&Entry| {
@@ -78,15 +78,15 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
         )));
     }
     for entry in entries {
-        say(&described(entry))?;
+        print_text(&describe_fault(entry))?;
     }
     if arguments.kind.is_none() {
-        say(WHEN)?;
+        print_text(COMMON_PARAMETERS)?;
     }
     Ok(0)
 }
 
-fn described(entry: &Entry) -> String {
+fn describe_fault(entry: &Entry) -> String {
     let mut text = paragraph(name(entry), entry.what);
     text.extend(requirements(entry).map(|it| paragraph("", &it)));
     for parameter in entry.parameters {
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn every_name_is_set_apart_from_its_description() {
         for entry in catalogue() {
-            assert_eq!(described(entry).split(' ').next(), Some(name(entry)));
+            assert_eq!(describe_fault(entry).split(' ').next(), Some(name(entry)));
         }
     }
 }

@@ -11,7 +11,7 @@ use results::shell_word;
 use store_cli::Failure;
 
 use crate::options::compose;
-use crate::output::console::{print_error, say};
+use crate::output::console::{print_error, print_text};
 use crate::output::help::manual_location;
 use crate::targets::registry::built_in;
 use crate::targets::yaml::BuiltIn;
@@ -132,7 +132,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     if arguments.pytest {
         write_files(directory, &[("conftest.py", template!("conftest.py"))])
             .map_err(Failure::usage)?;
-        say(&format!(
+        print_text(&format!(
             "Created {} with the fixture `cluster`.\nRun your tests: {}schism up TARGET -- pytest",
             directory.join("conftest.py").display(),
             enter(directory)
@@ -140,8 +140,8 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     if let Some(file) = &arguments.compose {
-        return say(
-            &write_compose_suite(file, directory, arguments.client).map_err(Failure::usage)?
+        return print_text(
+            &write_compose_suite(file, directory, arguments.client).map_err(Failure::usage)?,
         )
         .map(|()| 0);
     }
@@ -177,7 +177,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     } else {
         ""
     };
-    say(&format!(
+    print_text(&format!(
         "Created in {}:\n  \
          suite.yaml                    cluster, workload and faults; `start` runs your server\n  \
          {:30}the operations; call your driver here\n  \

@@ -8,7 +8,7 @@ use clap::{Args, Command};
 use clap_complete::Shell;
 use store_cli::Failure;
 
-use crate::output::console::say_verbatim;
+use crate::output::console::print_verbatim;
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]
@@ -38,7 +38,7 @@ pub(crate) fn completions(
 ) -> Result<u8, Failure> {
     let mut text = Vec::new();
     clap_complete::generate(arguments.shell, &mut command, "schism", &mut text);
-    say_verbatim(&String::from_utf8_lossy(&text))?;
+    print_verbatim(&String::from_utf8_lossy(&text))?;
     Ok(0)
 }
 

@@ -2,7 +2,7 @@
 
 use store_cli::Failure;
 
-use crate::output::console::say;
+use crate::output::console::print_text;
 
 /// The end of `schism schema --help`.
 pub(crate) const EXAMPLE: &str = "\
@@ -14,5 +14,5 @@ Editors with yaml-language-server use it for a suite beside that file whose firs
 
 /// Prints the schema.
 pub(crate) fn schema() -> Result<u8, Failure> {
-    say(&format!("{:#}", crate::plan::schema::schema())).map(|()| 0)
+    print_text(&format!("{:#}", crate::plan::schema::schema())).map(|()| 0)
 }

@@ -3,7 +3,7 @@
 use clap::Args;
 use store_cli::Failure;
 
-use crate::output::console::{say, style};
+use crate::output::console::{print_text, style};
 use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Arguments of `schism suites`
@@ -23,14 +23,14 @@ pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
                 known()
             ))
         })?;
-        say(embedded.text.trim_end())?;
+        print_text(embedded.text.trim_end())?;
         return Ok(0);
     }
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map_or_default(|suite| suite.about);
         let name = embedded.name;
-        say(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
+        print_text(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
     }
     Ok(0)
 }

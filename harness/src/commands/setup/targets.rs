@@ -5,7 +5,7 @@ use sandbox::clock::find_program;
 use store_cli::Failure;
 
 use crate::faults;
-use crate::output::console::say;
+use crate::output::console::print_text;
 use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
 use crate::plan::targets::TargetSpec;
 use crate::targets::Target;
@@ -36,14 +36,14 @@ fn target_of(suite: &Embedded) -> Option<String> {
 /// With a name, prints the definition of that target instead.
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     if arguments.support {
-        say(support_table().trim_end())?;
-        say(SUPPORT_NOTE)?;
+        print_text(support_table().trim_end())?;
+        print_text(SUPPORT_NOTE)?;
         return Ok(0);
     }
     let mut files =
         BUILT_IN.iter().map(|it| (it.name, it.text)).chain(clients::FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
-        say(text.trim_end())?;
+        print_text(text.trim_end())?;
         return Ok(0);
     }
     let in_rust = registry::names()
@@ -58,7 +58,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         )));
     }
     for name in in_rust {
-        say(&format!("{name:<14} defined in this program"))?;
+        print_text(&format!("{name:<14} defined in this program"))?;
     }
     let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
     for target in BUILT_IN {
@@ -67,16 +67,16 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
             Some(path) => path.display().to_string(),
             None => format!("not installed; {}", target.install),
         };
-        say(&format!("{:<14} {state}", target.name))?;
+        print_text(&format!("{:<14} {state}", target.name))?;
         if let Some(package) = target.missing_driver() {
-            say(&format!("{:<14} its client needs: pip install {package}", ""))?;
+            print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
         for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name))
         {
-            say(&format!("{:<14} schism run {}", "", suite.name))?;
+            print_text(&format!("{:<14} schism run {}", "", suite.name))?;
         }
     }
-    say(HINT)?;
+    print_text(HINT)?;
     Ok(0)
 }
 

@@ -7,7 +7,7 @@ use schemars::generate::SchemaSettings;
 use store_cli::Failure;
 use workloads::registry::{self, Entry};
 
-use crate::output::console::{say, style};
+use crate::output::console::{print_text, style};
 
 /// Arguments of `schism workloads`
 #[derive(Debug, Args)]
@@ -21,13 +21,13 @@ pub(crate) fn workloads(arguments: &WorkloadsArguments) -> Result<u8, Failure> {
     let all = registry::all();
     let summary = |entry: &Entry| style().wrap(&format!("{:<19} ", entry.name()), entry.summary());
     let Some(name) = &arguments.name else {
-        return say(all.iter().map(summary).join("").trim_end()).map(|()| 0);
+        return print_text(all.iter().map(summary).join("").trim_end()).map(|()| 0);
     };
     let entry = all.iter().find(|it| it.name() == name).ok_or_else(|| {
         let names = all.iter().map(Entry::name).join(", ");
         Failure::usage(anyhow!("there is no workload `{name}`; available: {names}"))
     })?;
-    say((summary(entry) + &options(entry)).trim_end()).map(|()| 0)
+    print_text((summary(entry) + &options(entry)).trim_end()).map(|()| 0)
 }
 
 /// Formats the options of a workload from its schema.

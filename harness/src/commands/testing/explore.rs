@@ -9,10 +9,10 @@ use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, T
 use store_cli::Failure;
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::execution::Execution;
+use crate::options::execution::ExecutorOptions;
 use crate::options::input::{load_suite, seed};
 use crate::options::waive::WaiveOption;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::{Reporter, ResultOptions};
@@ -22,9 +22,9 @@ use crate::trials::explore::space::{Space, fault_kinds};
 use crate::trials::explore::{Explorer, State, lock};
 
 /// A drawn cluster may have a spare node besides these.
-const NODES: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
+const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
 
-const RUNS: &str = "runs/explore";
+const DEFAULT_RUNS: &str = "runs/explore";
 
 const SEEDS_HELP: &str = "Execute only these of the runs that --seed generates: a count such as 20, or a range such as 101..120";
 
@@ -53,7 +53,7 @@ pub(crate) struct ExploreArguments {
     #[arg(value_name = "SUITE")]
     suites: Vec<String>,
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     #[command(flatten)]
     waive: WaiveOption,
     /// Resume the exploration in this directory; relative paths in its suites start at the working directory
@@ -66,7 +66,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long)]
     seed: Option<u64>,
     /// Numbers of nodes from 1 to 49, separated by commas [default: the suite's, else 1 to 7]
-    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODES))]
+    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODE_COUNTS))]
     nodes: Vec<usize>,
     /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = fault_parser())]
@@ -78,7 +78,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long)]
     fail_fast: bool,
     /// Directory for explorations; each gets a directory of its own below it
-    #[arg(long, value_name = "DIR", default_value = RUNS, conflicts_with = "results")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_RUNS, conflicts_with = "results")]
     runs: PathBuf,
     /// How nodes are isolated: network namespaces or userspace relays
     #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
@@ -101,7 +101,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
             reporter.record_in(&resumed.0)?;
             resumed
         }
-        (None, _) => begin(arguments, reporter)?,
+        (None, _) => create_exploration(arguments, reporter)?,
     };
     let part = state.begin_call(arguments.execution.seeds);
     reporter.recorder.set_exploration(part).map_err(Failure::harness)?;
@@ -126,7 +126,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     let ended = explorer.execute(&mut state);
     let results = state.results;
     results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
-    say(&format!(
+    print_text(&format!(
         "\n{}{}\nReport  {}\nResume  {}",
         results.scope.text(style()),
         results.text(style()),
@@ -155,7 +155,7 @@ fn stored_kind(name: &str) -> String {
 }
 
 /// Creates the directory of a new exploration. Returns it with its lock and its state.
-fn begin(
+fn create_exploration(
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, State), Failure> {
@@ -193,7 +193,7 @@ fn begin_shard(
 
 fn resume(home: &Path, arguments: &ExploreArguments) -> anyhow::Result<(PathBuf, File, State)> {
     ensure!(
-        arguments.runs == Path::new(RUNS),
+        arguments.runs == Path::new(DEFAULT_RUNS),
         "--resume goes on in its directory, so --runs needs --shard"
     );
     let home = locate(home)?;

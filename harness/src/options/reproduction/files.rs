@@ -7,20 +7,20 @@ use results::artifact::Screen;
 use store_cli::Failure;
 use vm::Recording;
 
-use super::{Kind, Reproduction, missing_state};
+use super::{Reproduction, ReproductionKind, missing_state};
 
 impl Reproduction {
     /// Returns the name of its bundle: `SUITE-SEED`, and for a crash state `SUITE-SEED-cause-N`.
     pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
         let (suite, seed) = self.suite_and_seed()?;
         let name = format!("{}-{seed}", suite.replace('/', "-"));
-        let Kind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
+        let ReproductionKind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
         Ok(format!("{name}-{}", state.directory.file_name().unwrap_or_default().display()))
     }
 
     /// Learns the secrets that its test had.
     pub(crate) fn screen(&self) -> Result<Screen, Failure> {
-        if let Kind::CrashState(Some(state)) = &self.kind {
+        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
         }
         let _entered = self.enter()?;
@@ -35,16 +35,16 @@ impl Reproduction {
     ) -> Result<Bundle, Failure> {
         let directory = self.directory()?;
         let mut bundle = match &self.kind {
-            Kind::Plan | Kind::Recording => {
+            ReproductionKind::Plan | ReproductionKind::Recording => {
                 Bundle::collect(&directory, includes).map_err(Failure::usage)?
             }
-            Kind::CrashState(None) => return Err(missing_state()),
-            Kind::CrashState(Some(_)) if with_recording => {
+            ReproductionKind::CrashState(None) => return Err(missing_state()),
+            ReproductionKind::CrashState(Some(_)) if with_recording => {
                 return Err(Failure::usage(anyhow::anyhow!(
                     "a crash state replays without --recording"
                 )));
             }
-            Kind::CrashState(Some(state)) => {
+            ReproductionKind::CrashState(Some(state)) => {
                 let (suite, _) = self.suite_and_seed()?;
                 state.bundle(&directory, &suite, includes).map_err(Failure::usage)?
             }
@@ -53,7 +53,7 @@ impl Reproduction {
             Recording::open(&self.path)
                 .and_then(|it| it.add_to(&mut bundle))
                 .map_err(Failure::usage)?;
-        } else if let Kind::Recording = self.kind {
+        } else if let ReproductionKind::Recording = self.kind {
             bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
         }
         Ok(bundle)

@@ -17,14 +17,14 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use tempfile::TempDir;
 
-pub(crate) use self::open::Unpack;
+pub(crate) use self::open::UnpackLocation;
 use super::input::read_plan;
 use crate::output::invocation::command_name;
 use crate::output::result::Reporter;
 use crate::plan::Plan;
 
 pub(crate) struct Reproduction {
-    pub(crate) kind: Kind,
+    pub(crate) kind: ReproductionKind,
     /// A plan file, or the directory of a run or crash state.
     pub(crate) path: PathBuf,
     /// The top of its unpacked bundle.
@@ -33,7 +33,7 @@ pub(crate) struct Reproduction {
     _temporary: Option<TempDir>,
 }
 
-pub(crate) enum Kind {
+pub(crate) enum ReproductionKind {
     /// A plan, alone or with its run. A replay repeats its faults.
     Plan,
     /// The files that a crash has left. A replay starts the program on a copy. `None` if its bundle lacks them.
@@ -43,20 +43,20 @@ pub(crate) enum Kind {
 }
 
 /// Restores the current directory when dropped.
-pub(crate) struct Entered(PathBuf);
+pub(crate) struct DirectoryGuard(PathBuf);
 
-impl Entered {
-    fn new(directory: &Path) -> Result<Entered, Failure> {
+impl DirectoryGuard {
+    fn new(directory: &Path) -> Result<DirectoryGuard, Failure> {
         let previous = env::current_dir().map_err(Failure::usage)?;
         env::set_current_dir(directory)
             .with_context(|| format!("failed to enter {}", directory.display()))
             .map_err(Failure::usage)?;
         secrets::add_env_file(".env".as_ref());
-        Ok(Entered(previous))
+        Ok(DirectoryGuard(previous))
     }
 }
 
-impl Drop for Entered {
+impl Drop for DirectoryGuard {
     fn drop(&mut self) {
         let _ = env::set_current_dir(&self.0);
     }
@@ -91,7 +91,7 @@ impl Reproduction {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
             let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
-            let _entered = Entered::new(&original)?;
+            let _entered = DirectoryGuard::new(&original)?;
             read_plan(&self.plan_file())
         })
     }
@@ -103,8 +103,10 @@ impl Reproduction {
     pub(crate) fn replay_command(&self) -> String {
         let argument = match (&self.bundle, &self.kind) {
             (Some(bundle), _) => shell_word(bundle),
-            (None, Kind::CrashState(_)) => shell_word(&self.path),
-            (None, Kind::Plan | Kind::Recording) => shell_word(self.plan_file()),
+            (None, ReproductionKind::CrashState(_)) => shell_word(&self.path),
+            (None, ReproductionKind::Plan | ReproductionKind::Recording) => {
+                shell_word(self.plan_file())
+            }
         };
         format!("{} replay {argument}", command_name())
     }
@@ -127,7 +129,7 @@ impl Reproduction {
 
     /// Returns the name of the suite, and the seed.
     pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
-        if let Kind::CrashState(Some(state)) = &self.kind {
+        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
             let _entered = self.enter()?;
             return Ok(match &state.subject {
                 SubjectSpec::Commands(test, seed) => {
@@ -149,8 +151,8 @@ impl Reproduction {
     /// Fails for a crash state, whose failure does not follow from a plan.
     pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
         match self.kind {
-            Kind::Plan | Kind::Recording => Ok(()),
-            Kind::CrashState(_) => Err(Failure::usage(anyhow!(
+            ReproductionKind::Plan | ReproductionKind::Recording => Ok(()),
+            ReproductionKind::CrashState(_) => Err(Failure::usage(anyhow!(
                 "a crash state cannot be shrunk: it is a fixed set of files, and `crash-points` has already reduced its \
                  losses. For a shorter history, search again with a shorter workload or --window"
             ))),
@@ -160,7 +162,7 @@ impl Reproduction {
     /// Returns the directory in which its commands run, unless that is the current one.
     pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
-            (None, Kind::CrashState(Some(state)))
+            (None, ReproductionKind::CrashState(Some(state)))
                 if complete_copy(&state.directory) == self.path =>
             {
                 Some(state.working_directory.as_path()).filter(|it| it.is_dir())
@@ -178,8 +180,8 @@ impl Reproduction {
     }
 
     /// Changes to its working directory. Paths from the command line must be resolved before.
-    pub(crate) fn enter(&self) -> Result<Option<Entered>, Failure> {
-        self.working_directory().map(Entered::new).transpose()
+    pub(crate) fn enter(&self) -> Result<Option<DirectoryGuard>, Failure> {
+        self.working_directory().map(DirectoryGuard::new).transpose()
     }
 }
 

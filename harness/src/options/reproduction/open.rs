@@ -10,13 +10,13 @@ use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
 
-use super::{Kind, Reproduction};
+use super::{Reproduction, ReproductionKind};
 use crate::output::console::print_error;
 use crate::trials::crash_points::server::NETWORK_MODE;
 
 /// Where an archive is unpacked.
 #[derive(Clone, Copy)]
-pub(crate) enum Unpack<'a> {
+pub(crate) enum UnpackLocation<'a> {
     Temporarily,
     /// Into `bundles/` of this directory for runs, because the results refer to its files.
     Below(&'a Path),
@@ -32,7 +32,7 @@ impl Reproduction {
             || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
     }
 
-    pub(crate) fn open(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction, Failure> {
+    pub(crate) fn open(path: &Path, unpack: UnpackLocation<'_>) -> Result<Reproduction, Failure> {
         let opened = if path.is_dir() {
             Reproduction::open_directory(&results::artifact::complete_copy(path))
         } else if Bundle::is_archive(path) {
@@ -51,24 +51,24 @@ impl Reproduction {
             if let SubjectSpec::Commands(commands, _) = &state.subject {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
-            Kind::CrashState(Some(Box::new(state)))
+            ReproductionKind::CrashState(Some(Box::new(state)))
         } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
-            Kind::CrashState(None)
+            ReproductionKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
-            Kind::Recording
+            ReproductionKind::Recording
         } else {
             refuse_collection(&run)?;
-            Kind::Plan
+            ReproductionKind::Plan
         };
         // The link `latest` may name another run soon.
         let path = run.path().canonicalize()?;
         Ok(Reproduction { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
     }
 
-    fn open_archive(path: &Path, unpack: Unpack<'_>) -> Result<Reproduction> {
+    fn open_archive(path: &Path, unpack: UnpackLocation<'_>) -> Result<Reproduction> {
         let parent = match unpack {
-            Unpack::Temporarily => env::temp_dir(),
-            Unpack::Below(runs) => runs.join("bundles"),
+            UnpackLocation::Temporarily => env::temp_dir(),
+            UnpackLocation::Below(runs) => runs.join("bundles"),
         };
         fs::create_dir_all(&parent)
             .with_context(|| format!("failed to create {}", parent.display()))?;
@@ -78,7 +78,7 @@ impl Reproduction {
             bail!("it is no bundle of schism");
         }
         let opened = Reproduction::open_directory(&root)?;
-        if let Unpack::Below(_) = unpack {
+        if let UnpackLocation::Below(_) = unpack {
             home.disable_cleanup(true);
             print_error(&format!("bundle  {}", root.display()));
         }
@@ -89,13 +89,13 @@ impl Reproduction {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
         // The plan of a crash state would crash the server at some other point.
         if let Some(parent) = path.parent().filter(|it| Reproduction::is_at(it))
-            && let state @ Reproduction { kind: Kind::CrashState(_), .. } =
+            && let state @ Reproduction { kind: ReproductionKind::CrashState(_), .. } =
                 Reproduction::open_directory(parent)?
             && state.plan_file() == path
         {
             return Ok(state);
         }
-        Ok(Reproduction { kind: Kind::Plan, path, bundle: None, _temporary: None })
+        Ok(Reproduction { kind: ReproductionKind::Plan, path, bundle: None, _temporary: None })
     }
 }
 

@@ -5,7 +5,7 @@ use results::{Bundle, RunDirectory};
 use store_cli::Failure;
 use workloads::CheckerCommand;
 
-use super::{Kind, Reproduction};
+use super::{Reproduction, ReproductionKind};
 use crate::migration::crash_state;
 use crate::output::console::print_error;
 use crate::plan::Plan;
@@ -15,7 +15,7 @@ impl Reproduction {
     /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
-        let may_lack_it = matches!(self.kind, Kind::CrashState(_))
+        let may_lack_it = matches!(self.kind, ReproductionKind::CrashState(_))
             || self.is_bundled()
             || results::artifact::has_withheld_files(&self.path);
         (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
@@ -30,7 +30,7 @@ impl Reproduction {
         run_checkers: bool,
         budget: &Budget,
     ) -> Result<Vec<Finding>, Failure> {
-        let is_crash_state = matches!(self.kind, Kind::CrashState(_));
+        let is_crash_state = matches!(self.kind, ReproductionKind::CrashState(_));
         if is_crash_state && !crash_state::can_be_rechecked(history) {
             return Ok(self.saved_result());
         }
@@ -47,7 +47,10 @@ impl Reproduction {
 
     /// Returns a checker command whose result is unknown unless it is executed.
     pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
-        judge::commands(plan).into_iter().next().filter(|_| matches!(self.kind, Kind::Plan))
+        judge::commands(plan)
+            .into_iter()
+            .next()
+            .filter(|_| matches!(self.kind, ReproductionKind::Plan))
     }
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
@@ -73,8 +76,8 @@ impl Reproduction {
     /// The commands of a guest or a crash test may have read files that are gone, so their saved findings count.
     fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
         let mut saved = match self.kind {
-            Kind::Plan => Vec::new(),
-            Kind::CrashState(_) | Kind::Recording => self.saved_findings(),
+            ReproductionKind::Plan => Vec::new(),
+            ReproductionKind::CrashState(_) | ReproductionKind::Recording => self.saved_findings(),
         };
         let finding_of = |command: &CheckerCommand| {
             let not_run = command.check(history);
@@ -97,8 +100,8 @@ impl Reproduction {
         let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {
-            Kind::CrashState(_) => crash_state::findings(&self.path, findings),
-            Kind::Plan | Kind::Recording => findings,
+            ReproductionKind::CrashState(_) => crash_state::findings(&self.path, findings),
+            ReproductionKind::Plan | ReproductionKind::Recording => findings,
         }
     }
 }

@@ -6,20 +6,20 @@ use results::Snapshot;
 use results::known::KnownOutcome;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Form {
+pub(crate) enum SnapshotForm {
     Full,
     Outline,
 }
 
 /// The findings of all runs or histories of a command.
 #[derive(Default)]
-pub(crate) struct Collected {
+pub(crate) struct CollectedFindings {
     pub(crate) findings: Vec<Finding>,
     known: Option<KnownOutcome>,
     pub(crate) is_incomplete: bool,
 }
 
-impl Collected {
+impl CollectedFindings {
     pub(crate) fn add(&mut self, findings: &[Finding], known: Option<&KnownOutcome>) {
         self.findings.extend_from_slice(findings);
         match (&mut self.known, known) {
@@ -37,10 +37,12 @@ impl Collected {
         }
     }
 
-    pub(crate) fn snapshot(&self, form: Form) -> Snapshot {
+    pub(crate) fn snapshot(&self, form: SnapshotForm) -> Snapshot {
         match form {
-            Form::Full => Snapshot::full(&self.findings),
-            Form::Outline => Snapshot::outline_with_known(&self.findings, self.known.as_ref()),
+            SnapshotForm::Full => Snapshot::full(&self.findings),
+            SnapshotForm::Outline => {
+                Snapshot::outline_with_known(&self.findings, self.known.as_ref())
+            }
         }
     }
 }

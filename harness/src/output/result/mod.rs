@@ -14,7 +14,7 @@ mod options;
 mod output;
 mod reporter;
 
-pub(crate) use self::collected::{Collected, Form};
+pub(crate) use self::collected::{CollectedFindings, SnapshotForm};
 pub(crate) use self::options::{ResultOptions, record_wrong_usage};
-pub(crate) use self::output::{Output, conclusion_code};
+pub(crate) use self::output::{ResultFormat, conclusion_code};
 pub(crate) use self::reporter::Reporter;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use store_cli::Failure;
 
-use super::{Output, Reporter};
+use super::{Reporter, ResultFormat};
 use crate::output::github;
 use crate::output::invocation::{default_runs, register_secrets};
 use crate::output::withhold::protect_results;
@@ -20,7 +20,7 @@ pub(crate) struct ResultOptions {
     pub(crate) results: Option<PathBuf>,
     /// What to print: text (default), json or ndjson
     #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true, help_heading = HEADING)]
-    output: Option<Output>,
+    output: Option<ResultFormat>,
     /// Short for --output json
     #[arg(long, conflicts_with = "output", help_heading = HEADING)]
     pub(crate) json: bool,
@@ -30,8 +30,8 @@ pub(crate) struct ResultOptions {
 }
 
 impl ResultOptions {
-    pub(crate) fn output(&self) -> Output {
-        if self.json { Output::Json } else { self.output.unwrap_or_default() }
+    pub(crate) fn output(&self) -> ResultFormat {
+        if self.json { ResultFormat::Json } else { self.output.unwrap_or_default() }
     }
 
     /// Returns the options for a command whose `--json` prints another format.

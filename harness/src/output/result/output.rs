@@ -7,16 +7,16 @@ use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::output::console::{print_data, say, style};
+use crate::output::console::{print_data, print_text, style};
 use crate::output::failure::exit_code;
 use crate::trials::batch::{Batch, Event, Record, Selection};
 
 /// The version of the events of `--output ndjson`.
-const FORMAT: u64 = 1;
+const NDJSON_VERSION: u64 = 1;
 
 /// Format of standard output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Output {
+pub(crate) enum ResultFormat {
     #[default]
     Text,
     Json,
@@ -26,7 +26,7 @@ pub(crate) enum Output {
 /// A line of `--output ndjson`.
 #[derive(Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
-enum Line<'l> {
+enum NdjsonEvent<'l> {
     BatchStarted {
         format: u64,
         #[serde(flatten)]
@@ -48,23 +48,28 @@ enum Line<'l> {
     },
 }
 
-impl Output {
+impl ResultFormat {
     /// Prints an event of `batch`, if this form has a line for it.
     pub(crate) fn event(self, batch: &Batch, event: &Event<'_>) {
         let Batch { selection, directory, .. } = batch;
         match *event {
             Event::Started(runs) => {
-                self.line(&Line::BatchStarted { format: FORMAT, selection, runs, directory });
+                self.line(&NdjsonEvent::BatchStarted {
+                    format: NDJSON_VERSION,
+                    selection,
+                    runs,
+                    directory,
+                });
             }
             Event::RunStarted(run) => {
-                self.line(&Line::RunStarted { suite: &run.suite, seed: run.seed });
+                self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });
             }
             Event::RunEnded(run) => self.run_ended(run),
         }
     }
 
     pub(crate) fn run_ended(self, run: &Run) {
-        self.line(&Line::RunEnded(run));
+        self.line(&NdjsonEvent::RunEnded(run));
     }
 
     /// Prints the result: `record`, whose `report` is in `directory`.
@@ -76,14 +81,14 @@ impl Output {
         exit_code: u8,
     ) -> Result<(), Failure> {
         match self {
-            Output::Text => {
+            ResultFormat::Text => {
                 let file = directory
                     .map(|it| format!("\nReport  {}", it.join(Report::MARKDOWN).display()));
-                say(&(report.text(style()) + &file.unwrap_or_default()))
+                print_text(&(report.text(style()) + &file.unwrap_or_default()))
             }
-            Output::Json => print_data(&record.to_json(report).map_err(Failure::harness)?),
-            Output::Ndjson => {
-                let line = Line::BatchEnded {
+            ResultFormat::Json => print_data(&record.to_json(report).map_err(Failure::harness)?),
+            ResultFormat::Ndjson => {
+                let line = NdjsonEvent::BatchEnded {
                     verdict: report.conclusion,
                     exit_code,
                     totals: report.totals(),
@@ -95,8 +100,8 @@ impl Output {
         }
     }
 
-    fn line(self, line: &Line<'_>) {
-        if self == Output::Ndjson
+    fn line(self, line: &NdjsonEvent<'_>) {
+        if self == ResultFormat::Ndjson
             && let Ok(text) = serde_json::to_string(line)
         {
             // The runs go on, because the record keeps their results. The last line reports the error.

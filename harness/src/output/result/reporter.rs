@@ -12,8 +12,8 @@ use results::known::KnownOutcome;
 use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
-use super::{Collected, Output, ResultOptions};
-use crate::output::console::{self, print_error, say, style};
+use super::{CollectedFindings, ResultFormat, ResultOptions};
+use crate::output::console::{self, print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::github;
 use crate::output::invocation::{self, command_line};
@@ -27,12 +27,12 @@ use crate::trials::executor::{Stop, read_results, signal_count};
 pub(crate) struct Reporter {
     command: String,
     command_line: String,
-    output: Output,
+    output: ResultFormat,
     /// Whether nothing is written or printed.
     is_silent: bool,
     pub(crate) recorder: Recorder,
     /// The findings so far, if a snapshot needs them.
-    pub(crate) collected: Option<Collected>,
+    pub(crate) collected: Option<CollectedFindings>,
     /// The Markdown report of the last run that was added.
     run_report: Option<String>,
     /// Replaces the exit code of the result, for a command that passes on that of a user's program.
@@ -46,7 +46,7 @@ impl Reporter {
         is_silent: bool,
     ) -> Result<Reporter, Failure> {
         let output = options.output();
-        if output != Output::Text {
+        if output != ResultFormat::Text {
             console::reserve_standard_output();
         }
         let mut recorder = Recorder::new(&invocation::arguments());
@@ -197,26 +197,26 @@ impl Reporter {
     }
 
     /// Writes and prints the result of work that has `ended` like this.
-    pub(super) fn finish(mut self, ended: Result<u8, Failure>) -> Result<u8, Failure> {
-        self.record_ending(&ended);
+    pub(super) fn finish(mut self, result: Result<u8, Failure>) -> Result<u8, Failure> {
+        self.record_ending(&result);
         let record = self.recorder.record();
         let report = record.report();
-        let code = match &ended {
+        let code = match &result {
             // `check` goes on after a file that it cannot read, and has printed the error.
             Ok(WRONG_USAGE) => WRONG_USAGE,
             Ok(_) => conclusion_code(report.conclusion),
             Err(failure) => failure.code,
         };
         // What the command has printed and written is then not its result.
-        let is_overruled = ended.as_ref().is_ok_and(|&own| own != code);
-        let code = self.exit_code.filter(|_| ended.is_ok()).unwrap_or(code);
+        let is_overruled = result.as_ref().is_ok_and(|&own| own != code);
+        let code = self.exit_code.filter(|_| result.is_ok()).unwrap_or(code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
         if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
             // An empty directory must not keep the corrected command out.
             let _ = fs::remove_dir(results.join(&self.command));
         }
         match (&self.run_report, &report.runs[..]) {
-            (_, []) if ended.is_err() => {}
+            (_, []) if result.is_err() => {}
             (Some(markdown), [_] | [_, Run { status: Status::Passed, .. }]) if !is_overruled => {
                 github::publish_run(&report, markdown);
             }
@@ -225,16 +225,16 @@ impl Reporter {
         if !self.recorder.call.is_batch() {
             self.print_epilogue(&report, is_overruled)?;
         }
-        if saved.is_ok() && (self.output != Output::Text || self.recorder.call.is_batch()) {
+        if saved.is_ok() && (self.output != ResultFormat::Text || self.recorder.call.is_batch()) {
             self.output.conclude(&record, &report, self.recorder.directory(), code)?;
         }
-        ended.and(saved.map_err(Failure::harness)).map(|()| code)
+        result.and(saved.map_err(Failure::harness)).map(|()| code)
     }
 
     fn print_epilogue(&self, report: &Report, is_overruled: bool) -> Result<(), Failure> {
         report.runs.iter().for_each(|run| self.output.run_ended(run));
         if is_overruled {
-            say(format!("\n{}", report.text(style())).trim_end())?;
+            print_text(format!("\n{}", report.text(style())).trim_end())?;
         }
         if let Some(results) = self.recorder.claimed().filter(|_| !report.runs.is_empty()) {
             print_error(&format!("Result  {}", results.join(Report::MARKDOWN).display()));
@@ -242,8 +242,8 @@ impl Reporter {
         Ok(())
     }
 
-    fn record_ending(&mut self, ended: &Result<u8, Failure>) {
-        let (code, error) = match ended {
+    fn record_ending(&mut self, result: &Result<u8, Failure>) {
+        let (code, error) = match result {
             Ok(_) if self.recorder.call.is_batch() => return,
             Ok(code) => (*code, None),
             Err(failure) => (failure.code, Some(&failure.error)),

@@ -18,11 +18,11 @@ use store_cli::{Failure, WRONG_USAGE};
 use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
-use super::{Origin, SnapshotOptions};
+use super::{FindingsOrigin, SnapshotOptions};
 use crate::output::console::print_error;
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_line;
-use crate::output::result::{Collected, Reporter};
+use crate::output::result::{CollectedFindings, Reporter};
 use crate::trials::executor::{read_results, signal_count};
 
 const EXTENSION: &str = "snap";
@@ -80,9 +80,12 @@ impl SnapshotDirectory<'_> {
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {
-            codes.push(
-                self.options.around(snapshot, Origin::Recorded, reporter, |it| check(file, it))?,
-            );
+            codes.push(self.options.run_and_compare(
+                snapshot,
+                FindingsOrigin::Recorded,
+                reporter,
+                |it| check(file, it),
+            )?);
         }
         if codes.contains(&WRONG_USAGE) {
             return Ok(WRONG_USAGE);
@@ -139,11 +142,11 @@ impl SnapshotDirectory<'_> {
         let Some((summary, findings)) = results.filter(|it| !it.0.run.interrupted) else {
             return Ok(());
         };
-        let mut collected = Collected::default();
+        let mut collected = CollectedFindings::default();
         collected.add(&findings, summary.known.as_ref());
         let file = SnapshotFile::open(&self.file_of(&run.suite, run.seed))?;
         let comparison =
-            self.options.compare(&file, &collected, Origin::Live).map_err(|it| it.error)?;
+            self.options.compare(&file, &collected, FindingsOrigin::Live).map_err(|it| it.error)?;
         comparison.apply_to(run);
         run.scope.not_checked.extend(comparison.not_checked);
         if comparison.verdict == Verdict::Invalid {

@@ -17,7 +17,7 @@ pub(crate) use self::directory::SnapshotDirectory;
 use self::file::SnapshotFile;
 use super::console::{self, print_error};
 use super::failure::exit_code;
-use super::result::{Collected, Form, Reporter};
+use super::result::{CollectedFindings, Reporter, SnapshotForm};
 use crate::trials::executor::signal_count;
 
 const HEADING: &str = "Snapshot";
@@ -32,18 +32,18 @@ pub(crate) struct SnapshotOptions {
     update_snapshot: bool,
     /// full: with counterexamples (default for histories); outline: stable for live runs
     #[arg(long, value_enum, value_name = "FORM", hide_possible_values = true, requires = "snapshot", help_heading = HEADING)]
-    pub(crate) snapshot_form: Option<Form>,
+    pub(crate) snapshot_form: Option<SnapshotForm>,
 }
 
 /// Where a command's findings come from.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub(crate) enum FindingsOrigin {
     Recorded,
     Live,
 }
 
 /// The result of comparing one snapshot.
-struct Comparison {
+struct SnapshotComparison {
     verdict: Verdict,
     message: String,
     /// The difference.
@@ -54,7 +54,7 @@ struct Comparison {
     is_match: bool,
 }
 
-impl Comparison {
+impl SnapshotComparison {
     /// Returns the difference, and a line with the result.
     fn text(&self) -> String {
         let gaps = self.not_checked.join("; ");
@@ -79,37 +79,42 @@ impl SnapshotOptions {
     }
 
     /// Returns the `work` of a command, followed by the comparison with one file if that is asked for.
-    pub(crate) fn after(
+    pub(crate) fn with_comparison(
         &self,
-        origin: Origin,
+        origin: FindingsOrigin,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> impl FnOnce(&mut Reporter) -> Result<u8, Failure> {
         move |reporter| match &self.file {
-            Some(path) => self.around(path, origin, reporter, work),
+            Some(path) => self.run_and_compare(path, origin, reporter, work),
             None => work(reporter),
         }
     }
 
     /// Does `work`, and compares its findings with the file at `path`. What `work` has held back is printed only if
     /// they do not match.
-    fn around(
+    fn run_and_compare(
         &self,
         path: &Path,
-        origin: Origin,
+        origin: FindingsOrigin,
         reporter: &mut Reporter,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let file = SnapshotFile::open(path).map_err(Failure::usage)?;
         let earlier = reporter.recorder.call.runs.len();
-        reporter.collected = Some(Collected::default());
+        reporter.collected = Some(CollectedFindings::default());
         let code = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
         let is_complete = code.as_ref().is_ok_and(|&code| {
             let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
-            !(origin == Origin::Live && is_undecided) && code < WRONG_USAGE && signal_count() == 0
+            !(origin == FindingsOrigin::Live && is_undecided)
+                && code < WRONG_USAGE
+                && signal_count() == 0
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
-        console::release_text(!matches!(comparison, Some(Ok(Comparison { is_match: true, .. }))))?;
+        console::release_text(!matches!(
+            comparison,
+            Some(Ok(SnapshotComparison { is_match: true, .. }))
+        ))?;
         let code = code?;
         let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");
@@ -132,15 +137,16 @@ impl SnapshotOptions {
     fn compare(
         &self,
         file: &SnapshotFile,
-        collected: &Collected,
-        origin: Origin,
-    ) -> Result<Comparison, Failure> {
+        collected: &CollectedFindings,
+        origin: FindingsOrigin,
+    ) -> Result<SnapshotComparison, Failure> {
         if collected.findings.is_empty() {
             return Err(Failure::usage(anyhow!(
                 "with these options, there are no findings for --snapshot"
             )));
         }
-        let default = if origin == Origin::Live { Form::Outline } else { Form::Full };
+        let default =
+            if origin == FindingsOrigin::Live { SnapshotForm::Outline } else { SnapshotForm::Full };
         let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default));
         let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());
         let outcome = match (&diff, &file.text) {
@@ -154,10 +160,10 @@ impl SnapshotOptions {
         };
         // The snapshot is what the input asks for, also where it has gaps.
         let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
-        Ok(Comparison {
+        Ok(SnapshotComparison {
             verdict,
             message: format!("The snapshot {} {outcome}.", file.name),
-            waived: if diff.is_none() && origin == Origin::Recorded {
+            waived: if diff.is_none() && origin == FindingsOrigin::Recorded {
                 results::gaps::waived(&Ruling::of_findings(&collected.findings).waived)
             } else {
                 Vec::new()

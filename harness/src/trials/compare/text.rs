@@ -12,7 +12,7 @@ pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: S
     if !comparison.promises.is_empty() {
         let head = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [head].into_iter().chain(comparison.promises.iter().map(promise_row)).collect();
+            [head].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
         let examples =
             comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
         text.push('\n');
@@ -55,7 +55,7 @@ pub(crate) fn summary(comparison: &Comparison) -> String {
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
-fn promise_row(
+fn property_row(
     PropertyChange { promise, broken, runs, change, .. }: &PropertyChange,
 ) -> [String; 4] {
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));

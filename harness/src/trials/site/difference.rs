@@ -7,21 +7,25 @@ use anyhow::{Context, Result, ensure};
 use results::browse::{Catalogue, Difference, ListedRun, Query, State};
 
 use super::listed_run::{PLAN, plan};
-use super::reply::Refusal;
-use super::root::Root;
+use super::reply::HttpError;
+use super::root::DocumentRoot;
 use crate::trials::compare::text::{figure_cells, summary};
 use crate::trials::compare::{Comparison, FigureChange, PropertyChange, flatten};
 
 /// Renders the difference of the two runs that `query` has chosen.
-pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<String, Refusal> {
-    let runs = query.pair(&all.runs).map_err(Refusal::mistake)?;
+pub(super) fn difference(
+    root: &DocumentRoot,
+    all: &Catalogue,
+    query: &Query,
+) -> Result<String, HttpError> {
+    let runs = query.pair(&all.runs).map_err(HttpError::bad_request)?;
     let [before, after] = runs.map(|run| suite(root, run));
     let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
     let (headline, properties, figures) = match comparison(root, runs) {
         Ok(it) => {
-            let properties = it.promises.iter().map(promise_row).collect();
+            let properties = it.promises.iter().map(property_row).collect();
             (
-                changed_promises(&it).unwrap_or_else(|| summary(&it)),
+                changed_properties(&it).unwrap_or_else(|| summary(&it)),
                 properties,
                 it.figures.iter().map(figure_row).collect(),
             )
@@ -31,7 +35,7 @@ pub(super) fn difference(root: &Root, all: &Catalogue, query: &Query) -> Result<
     Ok(Difference { runs, headline, properties, figures, settings }.page()?)
 }
 
-fn comparison(root: &Root, runs: [&ListedRun; 2]) -> Result<Comparison> {
+fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> {
     for ListedRun { path, state, .. } in runs {
         ensure!(matches!(state, State::Judged(_)), "{path} has no verdict");
         let findings = root.resolve(Path::new(path).join("findings.json"));
@@ -41,9 +45,9 @@ fn comparison(root: &Root, runs: [&ListedRun; 2]) -> Result<Comparison> {
     Comparison::of_directories(&before, &after)
 }
 
-/// Returns the headline if a promise was broken in only one of the runs. That is a difference between the two,
+/// Returns the headline if a property was violated in only one of the runs. That is a difference between the two,
 /// although one run of each is too few for `schism compare` to find one.
-fn changed_promises(comparison: &Comparison) -> Option<String> {
+fn changed_properties(comparison: &Comparison) -> Option<String> {
     let changed = comparison.promises.iter().filter(|it| (it.broken[0] > 0) != (it.broken[1] > 0));
     let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
     let names = (!names.is_empty()).then(|| names.join(", "))?;
@@ -52,7 +56,7 @@ fn changed_promises(comparison: &Comparison) -> Option<String> {
     ))
 }
 
-fn promise_row(of: &PropertyChange) -> [String; 3] {
+fn property_row(of: &PropertyChange) -> [String; 3] {
     let [before, after] = of.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
     [of.promise.as_str(), before, after].map(str::to_owned)
 }
@@ -63,7 +67,7 @@ fn figure_row(of: &FigureChange) -> [String; 4] {
 }
 
 /// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.
-fn suite(root: &Root, run: &ListedRun) -> Option<BTreeMap<String, String>> {
+fn suite(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String>> {
     let plan = plan(&root.resolve(Path::new(&run.path).join(PLAN)).ok()?)?;
     let mut values = BTreeMap::new();
     for (key, value) in plan["suite"].as_object()? {

@@ -22,18 +22,18 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 
 use super::pages::{HTML, Site};
-use super::reply::{Refusal, Reply};
+use super::reply::{HttpError, HttpReply};
 use crate::cluster::tasks::{spawn, spawn_blocking};
 
 /// The names of this machine. Any port may follow, because a tunnel can change it.
-const LOCAL: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
+const LOCAL_HOSTS: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
 
 /// Pages run no script and load nothing, not even those that a server under test or another machine has written.
-const POLICY: &str =
+const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'self'";
 
-/// The size of the pieces in which a file is sent.
-const PIECE_BYTES: u64 = 256 << 10;
+/// The size of the chunks in which a file is sent.
+const CHUNK_BYTES: u64 = 256 << 10;
 
 /// The pause after a failed `accept`, which would fail again at once while file descriptors are lacking.
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
@@ -64,38 +64,39 @@ pub(crate) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str))
 async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
     let uri = request.uri().clone();
     let reply = async {
-        admit(&request)?;
+        check_request(&request)?;
         let reply = spawn_blocking(move || site.get(uri.path(), uri.query().unwrap_or_default()));
-        reply.await.map_err(|error| Refusal::failure(format!("answer: {error}")))?
+        reply.await.map_err(|error| HttpError::failure(format!("answer: {error}")))?
     };
     Ok(match reply.await {
-        Ok(Reply::Page(page)) => response(StatusCode::OK, HTML, whole(page)),
-        Ok(Reply::File(file, kind)) => response(StatusCode::OK, kind, in_pieces(file)),
-        Ok(Reply::Redirect(url)) => {
-            let mut response = response(StatusCode::SEE_OTHER, HTML, whole(String::new()));
+        Ok(HttpReply::Page(page)) => response(StatusCode::OK, HTML, full_body(page)),
+        Ok(HttpReply::File(file, kind)) => response(StatusCode::OK, kind, streamed_body(file)),
+        Ok(HttpReply::Redirect(url)) => {
+            let mut response = response(StatusCode::SEE_OTHER, HTML, full_body(String::new()));
             let url = HeaderValue::try_from(url).expect("the URL is percent-encoded");
             response.headers_mut().insert(header::LOCATION, url);
             response
         }
-        Err(Refusal { status, message }) => {
+        Err(HttpError { status, message }) => {
             let page =
                 results::browse::refusal(status.canonical_reason().unwrap_or("Error"), &message);
-            response(status, HTML, whole(page.unwrap_or_default()))
+            response(status, HTML, full_body(page.unwrap_or_default()))
         }
     })
 }
 
 /// Refuses requests for other hosts, and those that would change something.
-fn admit(request: &Request<Incoming>) -> Result<(), Refusal> {
+fn check_request(request: &Request<Incoming>) -> Result<(), HttpError> {
     let host = request.headers().get(header::HOST);
     let host = host.and_then(|host| Authority::try_from(host.as_bytes()).ok());
-    if !host.is_some_and(|it| LOCAL.iter().any(|local| it.host().eq_ignore_ascii_case(local))) {
+    if !host.is_some_and(|it| LOCAL_HOSTS.iter().any(|local| it.host().eq_ignore_ascii_case(local)))
+    {
         let message = "This server answers only as 127.0.0.1 or localhost.".to_owned();
-        return Err(Refusal { status: StatusCode::FORBIDDEN, message });
+        return Err(HttpError { status: StatusCode::FORBIDDEN, message });
     }
     if ![Method::GET, Method::HEAD].contains(request.method()) {
         let message = "Runs can only be read.".to_owned();
-        return Err(Refusal { status: StatusCode::METHOD_NOT_ALLOWED, message });
+        return Err(HttpError { status: StatusCode::METHOD_NOT_ALLOWED, message });
     }
     Ok(())
 }
@@ -104,21 +105,21 @@ fn response(status: StatusCode, kind: &'static str, body: Body) -> Response<Body
     let response = Response::builder()
         .status(status)
         .header(header::CONTENT_TYPE, kind)
-        .header(header::CONTENT_SECURITY_POLICY, POLICY)
+        .header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY)
         .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
         .header(header::CACHE_CONTROL, "no-cache")
         .header(header::ALLOW, "GET, HEAD");
     response.body(body).expect("all headers are constants")
 }
 
-fn whole(text: String) -> Body {
+fn full_body(text: String) -> Body {
     Full::from(text).map_err(|never| match never {}).boxed_unsync()
 }
 
-fn in_pieces(file: File) -> Body {
+fn streamed_body(file: File) -> Body {
     let next = |file: File| {
         let mut piece = Vec::new();
-        (&file).take(PIECE_BYTES).read_to_end(&mut piece)?;
+        (&file).take(CHUNK_BYTES).read_to_end(&mut piece)?;
         Ok((!piece.is_empty()).then(|| (Frame::data(Bytes::from(piece)), file)))
     };
     let pieces =

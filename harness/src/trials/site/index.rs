@@ -11,18 +11,18 @@ use std::path::{Path, PathBuf};
 
 use results::browse::{Catalogue, ListedRun};
 
-use super::listed_run::{self, Files, REPORT};
-use super::root::Root;
+use super::listed_run::{self, REPORT, RunFiles};
+use super::root::DocumentRoot;
 
 /// The runs that the last search found.
 #[derive(Debug, Default)]
-pub(super) struct Index {
-    runs: BTreeMap<PathBuf, (Files, ListedRun)>,
+pub(super) struct RunIndex {
+    runs: BTreeMap<PathBuf, (RunFiles, ListedRun)>,
 }
 
-impl Index {
+impl RunIndex {
     /// Searches `root`, and returns all that is there now.
-    pub(super) fn catalogue(&mut self, root: &Root) -> Catalogue {
+    pub(super) fn catalogue(&mut self, root: &DocumentRoot) -> Catalogue {
         let mut catalogue = Catalogue { name: root.name.clone(), ..Catalogue::default() };
         let mut earlier = std::mem::take(&mut self.runs);
         let mut open = vec![root.path.clone()];
@@ -53,7 +53,7 @@ impl Index {
 }
 
 /// Returns the path of `directory` below `root`, or `.` for the root itself.
-fn relative(root: &Root, directory: &Path) -> String {
+fn relative(root: &DocumentRoot, directory: &Path) -> String {
     match directory.strip_prefix(&root.path) {
         Ok(below) if !below.as_os_str().is_empty() => below.to_string_lossy().into_owned(),
         _ => ".".to_owned(),
@@ -61,8 +61,8 @@ fn relative(root: &Root, directory: &Path) -> String {
 }
 
 /// Returns the files of a run that are in `directory`, and the directories in it.
-fn entries(directory: &Path) -> io::Result<(Files, Vec<PathBuf>)> {
-    let (mut files, mut below) = (Files::default(), Vec::new());
+fn entries(directory: &Path) -> io::Result<(RunFiles, Vec<PathBuf>)> {
+    let (mut files, mut below) = (RunFiles::default(), Vec::new());
     for entry in fs::read_dir(directory)?.flatten() {
         match entry.file_type() {
             Ok(kind) if kind.is_dir() => below.push(entry.path()),

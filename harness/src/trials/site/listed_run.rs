@@ -23,9 +23,9 @@ const TIMELINE: &str = "timeline.html";
 
 /// The regular files of a run in a directory. Those that are read have their size and time of change.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Files(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
+pub(super) struct RunFiles(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
 
-impl Files {
+impl RunFiles {
     /// Adds `entry` if it is a file of a run.
     pub(super) fn add(&mut self, entry: &DirEntry) {
         let name = entry.file_name();
@@ -43,10 +43,10 @@ impl Files {
 }
 
 /// Reads the run in `directory`, whose path in the list is `name`. Returns `None` if there is no run.
-pub(super) fn read(directory: &Path, name: &str, files: &Files) -> Option<ListedRun> {
+pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<ListedRun> {
     let summary = files.has(SUMMARY).then(|| json::<Summary>(directory, SUMMARY));
     let mut run = match summary {
-        Some(Ok(summary)) => judged(directory, ListedRun::judged(name, &summary), files),
+        Some(Ok(summary)) => with_findings(directory, ListedRun::judged(name, &summary), files),
         // Other commands and programs write files called `summary.json`, too.
         _ if ![PLAN, HISTORY, FINDINGS].iter().any(|it| files.has(it)) => return None,
         Some(Err(why)) => {
@@ -61,7 +61,7 @@ pub(super) fn read(directory: &Path, name: &str, files: &Files) -> Option<Listed
 }
 
 /// Adds what the findings say, and which files are missing.
-fn judged(directory: &Path, mut run: ListedRun, files: &Files) -> ListedRun {
+fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> ListedRun {
     // A valid run has neither anomalies nor open questions, and most runs are valid.
     if run.state != State::Judged(Verdict::Valid) && files.has(FINDINGS) {
         match json::<Vec<Finding>>(directory, FINDINGS) {
@@ -87,7 +87,7 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
 }
 
 /// Returns what the plan says of a run without a summary. The plan is written when the run begins.
-fn planned(directory: &Path, name: &str, files: &Files) -> ListedRun {
+fn planned(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
     let plan = files.has(PLAN).then(|| plan(&directory.join(PLAN))).flatten().unwrap_or_default();
     let written = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);

@@ -19,4 +19,4 @@ mod root;
 
 pub(crate) use self::http::serve;
 pub(crate) use self::pages::Site;
-pub(crate) use self::root::Root;
+pub(crate) use self::root::DocumentRoot;

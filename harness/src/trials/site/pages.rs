@@ -12,9 +12,9 @@ use results::View;
 use results::browse::{self, Catalogue, FILES, FileEntry, Query};
 
 use super::difference::difference;
-use super::index::Index;
-use super::reply::{Refusal, Reply};
-use super::root::Root;
+use super::index::RunIndex;
+use super::reply::{HttpError, HttpReply};
+use super::root::DocumentRoot;
 use crate::trials::read;
 
 /// The media type of pages.
@@ -23,25 +23,25 @@ pub(super) const HTML: &str = "text/html; charset=utf-8";
 /// All pages and files of one directory.
 #[derive(Debug)]
 pub(crate) struct Site {
-    root: Root,
-    index: Mutex<Index>,
+    root: DocumentRoot,
+    index: Mutex<RunIndex>,
 }
 
 impl Site {
-    pub(crate) fn new(root: Root) -> Site {
+    pub(crate) fn new(root: DocumentRoot) -> Site {
         Site { root, index: Mutex::default() }
     }
 
     /// Answers a request. `path` and `query` are still percent-encoded.
-    pub(super) fn get(&self, path: &str, query: &str) -> Result<Reply, Refusal> {
-        let asked = || Query::parse(query).map_err(Refusal::mistake);
+    pub(super) fn get(&self, path: &str, query: &str) -> Result<HttpReply, HttpError> {
+        let parse_query = || Query::parse(query).map_err(HttpError::bad_request);
         match (path, path.strip_prefix(FILES)) {
-            ("/", _) => Ok(Reply::Page(browse::list(&self.catalogue(), &asked()?)?)),
+            ("/", _) => Ok(HttpReply::Page(browse::list(&self.catalogue(), &parse_query()?)?)),
             ("/compare", _) => {
-                difference(&self.root, &self.catalogue(), &asked()?).map(Reply::Page)
+                difference(&self.root, &self.catalogue(), &parse_query()?).map(HttpReply::Page)
             }
             (_, Some(file)) => self.file(&percent_decode_str(file).decode_utf8_lossy(), query),
-            _ => Err(Refusal::missing(format!("There is no page {path}."))),
+            _ => Err(HttpError::not_found(format!("There is no page {path}."))),
         }
     }
 
@@ -50,33 +50,33 @@ impl Site {
         self.index.lock().unwrap_or_else(PoisonError::into_inner).catalogue(&self.root)
     }
 
-    fn file(&self, path: &str, query: &str) -> Result<Reply, Refusal> {
+    fn file(&self, path: &str, query: &str) -> Result<HttpReply, HttpError> {
         let relative = Path::new(path);
         if relative.ends_with("timeline.html")
             && let Ok(history) = self.root.resolve(relative.with_file_name("history.jsonl"))
         {
-            return self.timeline(relative, &history, query).map(Reply::Page);
+            return self.timeline(relative, &history, query).map(HttpReply::Page);
         }
         let missing =
-            |_| Refusal::missing(format!("There is no file {path} in {}.", self.root.name));
-        let unreadable = |error| Refusal::failure(format!("read {path}: {error}"));
+            |_| HttpError::not_found(format!("There is no file {path} in {}.", self.root.name));
+        let unreadable = |error| HttpError::failure(format!("read {path}: {error}"));
         let real = self.root.resolve(relative).map_err(missing)?;
         if !real.is_dir() {
             return open(&real).map_err(unreadable);
         }
         // Links on the page of a directory are relative to it.
         if !path.is_empty() && !path.ends_with('/') {
-            return Ok(Reply::Redirect(browse::directory_url(path)));
+            return Ok(HttpReply::Redirect(browse::directory_url(path)));
         }
-        Ok(Reply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
+        Ok(HttpReply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
     }
 
     /// Draws the timeline anew instead of sending the file: so it can show other windows, and runs without the file
     /// have one too.
-    fn timeline(&self, page: &Path, history: &Path, query: &str) -> Result<String, Refusal> {
-        let view = View::parse(query).map_err(Refusal::mistake)?;
+    fn timeline(&self, page: &Path, history: &Path, query: &str) -> Result<String, HttpError> {
+        let view = View::parse(query).map_err(HttpError::bad_request)?;
         let findings = self.root.resolve(page.with_file_name("findings.json")).ok();
-        // The list says so if the findings are damaged. The operations can be shown without them.
+        // The list says so if the findings are corrupt. The operations can be shown without them.
         let findings: Vec<Finding> = findings.and_then(|it| read(&it).ok()).unwrap_or_default();
         let name = page.parent().and_then(Path::to_str).filter(|it| !it.is_empty());
         let history = results::load_history(history)?;
@@ -101,7 +101,7 @@ impl Site {
 }
 
 /// Opens a file. All text but pages and pictures is plain, so that a browser shows it instead of saving it.
-fn open(path: &Path) -> io::Result<Reply> {
+fn open(path: &Path) -> io::Result<HttpReply> {
     let (file, mut head) = (File::open(path)?, [0; 512]);
     let length = file.read_at(&mut head, 0)?;
     let kind = match path.extension().and_then(|it| it.to_str()) {
@@ -111,5 +111,5 @@ fn open(path: &Path) -> io::Result<Reply> {
         _ if head[..length].contains(&0) => "application/octet-stream",
         _ => "text/plain; charset=utf-8",
     };
-    Ok(Reply::File(file, kind))
+    Ok(HttpReply::File(file, kind))
 }

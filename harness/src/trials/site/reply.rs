@@ -8,9 +8,9 @@ use results::RenderError;
 
 /// What a request is answered with.
 #[derive(Debug)]
-pub(super) enum Reply {
+pub(super) enum HttpReply {
     Page(String),
-    /// A file with its media type. It is sent in pieces, because a history may be larger than the memory.
+    /// A file with its media type. It is sent in chunks, because a history may be larger than the memory.
     File(File, &'static str),
     /// The URL at which the answer is.
     Redirect(String),
@@ -18,33 +18,33 @@ pub(super) enum Reply {
 
 /// Why a request is not answered.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct HttpError {
     pub(super) status: StatusCode,
     pub(super) message: String,
 }
 
-impl Refusal {
-    /// Refuses a request that makes no sense.
-    pub(super) fn mistake(message: String) -> Refusal {
-        Refusal { status: StatusCode::BAD_REQUEST, message }
+impl HttpError {
+    /// Refuses a malformed request.
+    pub(super) fn bad_request(message: String) -> HttpError {
+        HttpError { status: StatusCode::BAD_REQUEST, message }
     }
 
     /// Refuses a request for something that is not there.
-    pub(super) fn missing(message: String) -> Refusal {
-        Refusal { status: StatusCode::NOT_FOUND, message }
+    pub(super) fn not_found(message: String) -> HttpError {
+        HttpError { status: StatusCode::NOT_FOUND, message }
     }
 
     /// Reports a failure of the server. `action` continues "failed to …".
-    pub(super) fn failure(action: impl Display) -> Refusal {
-        Refusal {
+    pub(super) fn failure(action: impl Display) -> HttpError {
+        HttpError {
             status: StatusCode::INTERNAL_SERVER_ERROR,
             message: format!("Failed to {action}"),
         }
     }
 }
 
-impl From<RenderError> for Refusal {
-    fn from(error: RenderError) -> Refusal {
-        Refusal::failure(error)
+impl From<RenderError> for HttpError {
+    fn from(error: RenderError) -> HttpError {
+        HttpError::failure(error)
     }
 }

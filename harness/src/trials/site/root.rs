@@ -8,19 +8,19 @@ use results::RunDirectory;
 
 /// The directory below which files are served.
 #[derive(Debug)]
-pub(crate) struct Root {
+pub(crate) struct DocumentRoot {
     /// As the user named it.
     pub(super) name: String,
     /// Absolute, and without links.
     pub(super) path: PathBuf,
 }
 
-impl Root {
-    pub(crate) fn open(directory: &Path) -> Result<Root> {
+impl DocumentRoot {
+    pub(crate) fn open(directory: &Path) -> Result<DocumentRoot> {
         RunDirectory::open(directory).context("failed to serve runs")?;
         let name = directory.display().to_string();
         let path = directory.canonicalize().with_context(|| format!("failed to open {name}"))?;
-        Ok(Root { name, path })
+        Ok(DocumentRoot { name, path })
     }
 
     /// Returns the real path of the file or directory at `relative`. Links such as `latest` are followed.

@@ -21,16 +21,16 @@ pub(super) fn parent(path: &Path) -> &Path {
 }
 
 /// A file that gets its name when it is committed, or a pipe or device.
-pub(super) struct Output {
+pub(super) struct AtomicOutput {
     pub(super) writer: BufWriter<File>,
     /// The temporary name, which is removed when it is dropped, and the final one.
     names: Option<(TempPath, PathBuf)>,
     replaces: bool,
 }
 
-impl Output {
+impl AtomicOutput {
     /// Refuses an existing file unless it `replaces` that.
-    pub(super) fn create(path: &Path, replaces: bool) -> Result<Output> {
+    pub(super) fn create(path: &Path, replaces: bool) -> Result<AtomicOutput> {
         if !is_standard(path) && path.is_file() && !replaces {
             return Err(refused(format!("{} exists: add --force to replace it", path.display())));
         }
@@ -49,7 +49,7 @@ impl Output {
         };
         let (file, names) = open()
             .map_err(|error| refused(format!("failed to create {}: {error}", path.display())))?;
-        Ok(Output { writer: BufWriter::new(file), names, replaces })
+        Ok(AtomicOutput { writer: BufWriter::new(file), names, replaces })
     }
 
     /// Makes the file durable under its final name.
@@ -63,19 +63,22 @@ impl Output {
 }
 
 /// A file, or a temporary copy of a pipe.
-pub(super) struct Input(File);
+pub(super) struct RereadableInput(File);
 
-impl Input {
-    pub(super) fn open(path: &Path) -> Result<Input> {
+impl RereadableInput {
+    pub(super) fn open(path: &Path) -> Result<RereadableInput> {
         let unreadable = |error| refused(format!("failed to read {}: {error}", path.display()));
         let mut pipe: Box<dyn Read> = match path {
             _ if is_standard(path) => Box::new(io::stdin()),
             _ if path.is_dir() => return Err(unreadable(io::ErrorKind::IsADirectory.into())),
-            _ if path.is_file() => return File::open(path).map(Input).map_err(unreadable),
+            _ if path.is_file() => {
+                return File::open(path).map(RereadableInput).map_err(unreadable);
+            }
             _ => Box::new(File::open(path).map_err(unreadable)?),
         };
         let copy = tempfile::tempfile().and_then(|mut it| io::copy(&mut pipe, &mut it).map(|_| it));
-        copy.map(Input).context("failed to copy the input to a temporary file; set TMPDIR")
+        copy.map(RereadableInput)
+            .context("failed to copy the input to a temporary file; set TMPDIR")
     }
 
     /// Reads from the beginning, with a progress bar.

@@ -27,10 +27,10 @@ const LINE_BYTES_MAX: u64 = 128 << 20;
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Line {
-    key: Data,
+    key: JsonBytes,
     #[serde(skip_serializing)]
-    value: Option<Data>,
-    values: Option<Vec<Data>>,
+    value: Option<JsonBytes>,
+    values: Option<Vec<JsonBytes>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     expires_at_ms: Option<u64>,
 }
@@ -43,24 +43,24 @@ type Parsed = (Bytes, Vec<Bytes>, Option<u64>);
 #[serde(
     expecting = "a key or value must be a string in quotes, or an object with the field `base64`"
 )]
-enum Data {
+enum JsonBytes {
     Text(String),
     Binary { base64: String },
 }
 
-impl Data {
-    fn of(bytes: &Bytes) -> Data {
+impl JsonBytes {
+    fn of(bytes: &Bytes) -> JsonBytes {
         match str::from_utf8(bytes) {
-            Ok(text) => Data::Text(text.to_owned()),
-            Err(_) => Data::Binary { base64: BASE64_STANDARD.encode(bytes) },
+            Ok(text) => JsonBytes::Text(text.to_owned()),
+            Err(_) => JsonBytes::Binary { base64: BASE64_STANDARD.encode(bytes) },
         }
     }
 
     fn into_bytes(self) -> Result<Bytes> {
         let invalid = |error| refused(format!("invalid base64: {error}"));
         Ok(match self {
-            Data::Text(text) => text.into(),
-            Data::Binary { base64 } => BASE64_STANDARD.decode(base64).map_err(invalid)?.into(),
+            JsonBytes::Text(text) => text.into(),
+            JsonBytes::Binary { base64 } => BASE64_STANDARD.decode(base64).map_err(invalid)?.into(),
         })
     }
 }
@@ -71,10 +71,10 @@ pub(super) fn write(
     values: &[Bytes],
     expires_at_ms: Option<u64>,
 ) -> io::Result<()> {
-    let values = Some(values.iter().map(Data::of).collect());
+    let values = Some(values.iter().map(JsonBytes::of).collect());
     serde_json::to_writer(
         &mut *output,
-        &Line { key: Data::of(key), value: None, values, expires_at_ms },
+        &Line { key: JsonBytes::of(key), value: None, values, expires_at_ms },
     )?;
     output.write_all(b"\n")
 }
@@ -139,6 +139,6 @@ fn parse(line: &[u8]) -> Result<Option<Parsed>> {
             "`expires_at_ms` must be in milliseconds since 1970, not seconds or a duration",
         ));
     }
-    let values = values.into_iter().map(Data::into_bytes).collect::<Result<_>>()?;
+    let values = values.into_iter().map(JsonBytes::into_bytes).collect::<Result<_>>()?;
     Ok(Some((key.into_bytes()?, values, expires_at_ms)))
 }

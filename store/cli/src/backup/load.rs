@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use store::backup::{ArchiveReader, Cluster, Import, Restore, RestoreOptions};
 
-use super::files::Input;
+use super::files::RereadableInput;
 use super::{count_keys, json_lines, warn_if_incomplete};
 use crate::access::ServerArguments;
 use crate::host::host;
@@ -58,7 +58,7 @@ pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
     let mut options = RestoreOptions::default();
     (options.merge, options.convert) = (arguments.merge, arguments.convert);
     options.keyspaces.clone_from(&arguments.keyspace);
-    let input = Input::open(file)?;
+    let input = RereadableInput::open(file)?;
     let archive = ArchiveReader::new(input.read("checking")?).context(UNCHANGED)?;
     let header = archive.header().clone();
     let restore = Cluster::connect_to(&server.endpoint()?)
@@ -85,7 +85,7 @@ pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
 
 pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     let LoadArguments { server, file, dry_run } = &arguments.load;
-    let input = Input::open(file)?;
+    let input = RereadableInput::open(file)?;
     let mut import = Import::new(Cluster::connect_to(&server.endpoint()?).context(UNCHANGED)?);
     let keys = json_lines::read(input.read("checking")?, |(key, values, ms)| {
         import.check_expiring(&key, &values, ms)

@@ -13,8 +13,8 @@ use store::backup::{BackupError, Header};
 use crate::host::host;
 use crate::{Failure, HARNESS_FAILED, WRONG_USAGE};
 
-/// Exit code for a damaged archive or data directory.
-const DAMAGED: u8 = 1;
+/// Exit code for a corrupt archive or data directory.
+const CORRUPTION_FOUND: u8 = 1;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
@@ -41,7 +41,7 @@ pub(crate) fn run(command: &BackupCommand) -> Result<u8, Failure> {
     };
     result.map_err(|error| {
         let code = match error.downcast_ref() {
-            Some(BackupError::Archive(_)) => DAMAGED,
+            Some(BackupError::Archive(_)) => CORRUPTION_FOUND,
             Some(BackupError::Refused(_)) => WRONG_USAGE,
             _ => HARNESS_FAILED,
         };

@@ -1,4 +1,4 @@
-//! `schism store salvage`: copies what is readable in a damaged data directory to an archive.
+//! `schism store salvage`: copies what is readable in a corrupt data directory to an archive.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -10,8 +10,8 @@ use store::backup::{ArchiveWriter, Header, Salvaged};
 use store::storage::lsm::vfs::SystemDisk;
 use store::storage::lsm::{Owner, inspect};
 
-use super::files::{Output, is_standard, parent};
-use super::{DAMAGED, count_keys, progress_bar, refused};
+use super::files::{AtomicOutput, is_standard, parent};
+use super::{CORRUPTION_FOUND, count_keys, progress_bar, refused};
 use crate::host::host;
 
 const PROGRESS_STEPS: u64 = 1000;
@@ -42,7 +42,7 @@ pub(super) fn salvage(
     SalvageArguments { directory, file, force }: &SalvageArguments,
 ) -> Result<u8> {
     check_paths(directory, file)?;
-    let mut output = Output::create(file, *force)?;
+    let mut output = AtomicOutput::create(file, *force)?;
     let warning = "salvaged from one node: keys may be missing or outdated".to_owned();
     let header = Header::new(format!("directory {}", directory.display()), Some(warning));
     let mut archive = ArchiveWriter::new(&mut output.writer, &header)?;
@@ -51,7 +51,7 @@ pub(super) fn salvage(
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,
     };
-    let (mut keys, mut outdated, mut is_damaged) = (0, 0, false);
+    let (mut keys, mut outdated, mut is_corrupt) = (0, 0, false);
     let result = store::backup::salvage(directory, &mut |found, done| {
         bar.set_position((done * PROGRESS_STEPS as f64) as u64);
         match found {
@@ -64,7 +64,7 @@ pub(super) fn salvage(
                 report(&format!("may be outdated: \"{}\"", key.escape_ascii()))?;
             }
             Salvaged::Damage(description) => {
-                is_damaged = true;
+                is_corrupt = true;
                 report(&description)?;
             }
             _ => {}
@@ -75,7 +75,7 @@ pub(super) fn salvage(
     let failed = || format!("failed to write {}", file.display());
     result.and_then(|()| archive.finish()).with_context(failed)?;
     output.commit().with_context(failed)?;
-    let state = if is_damaged {
+    let state = if is_corrupt {
         format!("{outdated} listed as possibly outdated")
     } else {
         "no corruption found".to_owned()
@@ -85,7 +85,7 @@ pub(super) fn salvage(
         count_keys(keys),
         file.display()
     ));
-    Ok(if is_damaged { DAMAGED } else { 0 })
+    Ok(if is_corrupt { CORRUPTION_FOUND } else { 0 })
 }
 
 fn check_paths(directory: &Path, file: &Path) -> Result<()> {

@@ -8,7 +8,7 @@ use clap::Args;
 use store::backup::{ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Entry};
 use store::client::Endpoint;
 
-use super::files::{Input, Output, is_standard};
+use super::files::{AtomicOutput, RereadableInput, is_standard};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
 use crate::OutputGuard;
 use crate::access::{AccessArguments, ServerArguments};
@@ -63,7 +63,7 @@ pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments
     OutputGuard::new(server.access.files())
         .spare_inputs("FILE", file)
         .map_err(|it| refused(it.to_string()))?;
-    let mut output = Output::create(file, options.force)?;
+    let mut output = AtomicOutput::create(file, options.force)?;
     let write = || {
         let snapshot = take_snapshot(&server.endpoint()?, &options.without)?;
         let mut archive = ArchiveWriter::new(&mut output.writer, snapshot.header())?;
@@ -91,7 +91,7 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<()> {
 fn write_lines(ExportArguments { source, access, file, options }: &ExportArguments) -> Result<u64> {
     let guard = OutputGuard::new(access.files().chain([source]));
     guard.spare_inputs("FILE", file).map_err(|it| refused(it.to_string()))?;
-    let mut output = Output::create(file, options.force)?;
+    let mut output = AtomicOutput::create(file, options.force)?;
     let mut write = |entry: Entry| {
         Ok(json_lines::write(&mut output.writer, &entry.key, &entry.values, entry.expires_ms)?)
     };
@@ -101,7 +101,8 @@ fn write_lines(ExportArguments { source, access, file, options }: &ExportArgumen
     {
         keys = copy(take_snapshot(&access.options()?.endpoint(address), &options.without)?, write)?;
     } else {
-        let input = Input::open(source).context("SOURCE must be HOST:PORT or an archive")?;
+        let input =
+            RereadableInput::open(source).context("SOURCE must be HOST:PORT or an archive")?;
         if !options.without.is_empty() {
             return Err(refused("--without applies only to a cluster"));
         }

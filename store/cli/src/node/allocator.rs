@@ -40,7 +40,7 @@ const RESTARTED: &str = "SCHISM_HUGE_PAGES";
 /// already or is not possible.
 ///
 /// *Requires* that the process has no state yet, because all of it is lost.
-pub(super) fn set() {
+pub(super) fn restart_with_tunables() {
     if env::var_os(RESTARTED).is_some() {
         return;
     }

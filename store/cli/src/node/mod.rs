@@ -90,14 +90,14 @@ pub struct NodeArguments {
 
 /// Runs the node until SIGTERM or SIGINT.
 pub fn run_node<H: TestHooks>(arguments: &NodeArguments) -> Result<u8, Failure> {
-    allocator::set();
+    allocator::restart_with_tunables();
     require_planted_bugs(arguments.bug.is_some())?;
     let mut config = match &arguments.config {
         Some(path) => store::Config {
             is_new_cluster: arguments.new_cluster,
             ..arguments.identity.read_config(path)?
         },
-        None => single(arguments),
+        None => single_node_config(arguments),
     };
     config.insecure |= std::env::var_os(INSECURE_VARIABLE).is_some_and(|it| it == "1");
     let filter = log_filter(&std::env::var("SCHISM_LOG").unwrap_or_else(|_| "info".to_owned()));
@@ -112,8 +112,8 @@ pub fn run_node<H: TestHooks>(arguments: &NodeArguments) -> Result<u8, Failure> 
             .with_context(|| format!("failed to open {}", path.display()))
             .map_err(Failure::usage)?;
     }
-    record(EVENTS_VARIABLE, store::events::record_events_to);
-    record(TRACES_VARIABLE, store::events::record_traces_to);
+    start_recording(EVENTS_VARIABLE, store::events::record_events_to);
+    start_recording(TRACES_VARIABLE, store::events::record_traces_to);
     if arguments.supervised {
         std::thread::spawn(|| {
             let _ = io::copy(&mut io::stdin(), &mut io::sink());
@@ -144,7 +144,7 @@ pub fn require_planted_bugs(is_needed: bool) -> Result<(), Failure> {
 }
 
 /// Starts a recording if `variable` names a file. After a failure the node still runs, or it would count as crashed.
-fn record(variable: &str, start: fn(&Path) -> io::Result<()>) {
+fn start_recording(variable: &str, start: fn(&Path) -> io::Result<()>) {
     if let Some(path) = std::env::var_os(variable)
         && let Err(error) = start(path.as_ref())
     {
@@ -191,7 +191,7 @@ fn runtime(threads: u8) -> Result<Runtime, Failure> {
 }
 
 /// Returns the configuration of a cluster with one node, for `redis-cli` and other clients.
-fn single(arguments: &NodeArguments) -> store::Config {
+fn single_node_config(arguments: &NodeArguments) -> store::Config {
     // No other node knows this port.
     let peer = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 0);
     let member = store::Member::new("n1", arguments.listen, peer);

@@ -14,7 +14,7 @@ use super::UpArguments;
 use crate::Failure;
 use crate::node_config::NodeIdentity;
 
-const NODES: u16 = 3;
+const DEFAULT_NODES: u16 = 3;
 const FIRST_PORT: u16 = 7001;
 const PEER_PORT_OFFSET: u16 = 100;
 
@@ -93,7 +93,7 @@ fn existing_paths(directory: &Path) -> Vec<PathBuf> {
 
 fn create(arguments: &UpArguments) -> Result<Vec<NodeFile>> {
     let (mut files, mut texts) = (Vec::new(), Vec::new());
-    for number in 1..=arguments.nodes.unwrap_or(NODES) {
+    for number in 1..=arguments.nodes.unwrap_or(DEFAULT_NODES) {
         let text = render(arguments, number)?;
         let file =
             NodeFile::new(arguments.dir.join(format!("n{number}.yaml")), yaml::parse(&text)?);
@@ -116,14 +116,15 @@ fn create(arguments: &UpArguments) -> Result<Vec<NodeFile>> {
 }
 
 fn render(arguments: &UpArguments, number: u16) -> Result<String> {
-    let (nodes, port) = (arguments.nodes.unwrap_or(NODES), arguments.port.unwrap_or(FIRST_PORT));
+    let (nodes, port) =
+        (arguments.nodes.unwrap_or(DEFAULT_NODES), arguments.port.unwrap_or(FIRST_PORT));
     let mut members = (1..=nodes).zip(port..).map(|(number, client)| {
         let peer = client + PEER_PORT_OFFSET;
         format!("  - {{ node: n{number}, client: 127.0.0.1:{client}, peer: 127.0.0.1:{peer} }}")
     });
     let data = std::path::absolute(arguments.dir.join(format!("n{number}")))?;
     let policy = arguments.policy.as_deref().unwrap_or("consensus");
-    let n = arguments.n.unwrap_or(nodes.min(NODES).into());
+    let n = arguments.n.unwrap_or(nodes.min(DEFAULT_NODES).into());
     let [r, w] = [arguments.r, arguments.w].map(|it| it.unwrap_or(Level::Quorum));
     Ok(format!(
         "cluster: local\nnode: n{number}\ndata: {}\nmembers:\n{}\n\

@@ -9,11 +9,15 @@ use std::thread::JoinHandle;
 use crate::host::host;
 
 /// The copying of one node's output.
-pub(super) struct Log(Option<JoinHandle<String>>);
+pub(super) struct LogForwarder(Option<JoinHandle<String>>);
 
-impl Log {
-    pub(super) fn start(node: String, output: impl Read + Send + 'static, mut file: File) -> Log {
-        Log(Some(std::thread::spawn(move || {
+impl LogForwarder {
+    pub(super) fn start(
+        node: String,
+        output: impl Read + Send + 'static,
+        mut file: File,
+    ) -> LogForwarder {
+        LogForwarder(Some(std::thread::spawn(move || {
             let mut last_line = String::new();
             for line in host().log_lines(Box::new(output)) {
                 last_line = line;

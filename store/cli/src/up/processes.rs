@@ -11,7 +11,7 @@ use nix::unistd::Pid;
 use tokio::time::sleep;
 
 use super::files::NodeFile;
-use super::log::Log;
+use super::log::LogForwarder;
 use crate::host::host;
 use crate::members;
 
@@ -24,7 +24,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) struct NodeProcess<'a> {
     pub(super) file: &'a NodeFile,
     child: Child,
-    log: Log,
+    log: LogForwarder,
 }
 
 impl NodeProcess<'_> {
@@ -44,7 +44,11 @@ impl NodeProcess<'_> {
             .spawn();
         let mut child = child.context("failed to start a node")?;
         let output = child.stderr.take().expect("it is piped");
-        Ok(NodeProcess { file, child, log: Log::start(file.member.node.clone(), output, log) })
+        Ok(NodeProcess {
+            file,
+            child,
+            log: LogForwarder::start(file.member.node.clone(), output, log),
+        })
     }
 
     pub(super) fn pid(&self) -> Pid {

@@ -6,7 +6,7 @@ use store_cli::Failure;
 
 use crate::options::crash_sandbox::{enter_sandbox, failure};
 use crate::options::reproduction::{Reproduction, parse_saved};
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::trials::executor::Executor;
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
@@ -40,7 +40,9 @@ pub(crate) fn check_state(
         let Some(mut symptom) = state.check(&reproduction.path, &executor).map_err(failure)? else {
             continue;
         };
-        say(format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim())?;
+        print_text(
+            format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim(),
+        )?;
         if symptom.kind != SymptomKind::Detected {
             compare(&mut symptom, &cause)?;
             return Ok(cause.finding(&Some(symptom)));
@@ -58,5 +60,5 @@ fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
         symptom.kind = crash::SymptomKind::Undecided(Reason::UnreliableCheck);
     }
-    say(style().wrap("Before  ", &saved).trim_end())
+    print_text(style().wrap("Before  ", &saved).trim_end())
 }

@@ -7,7 +7,7 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Recording;
 
-use crate::options::check::JudgeArguments;
+use crate::options::check::CheckerOptions;
 use crate::options::input::read_plan;
 use crate::options::single_run::{check_run, create_directory};
 use crate::output::invocation::{command_name, runs_option};
@@ -37,7 +37,7 @@ pub(super) fn replay_exactly(
     original: &Path,
     runs: &Path,
     arguments: &ExactArguments,
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let recording = Recording::open(original).map_err(Failure::usage)?;
@@ -53,11 +53,15 @@ pub(super) fn replay_exactly(
     // The link `latest` of the suite keeps naming the recording.
     let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
-    let repeat =
-        format!("{} replay --exact {source}{}{}", command_name(), runs_option(runs), judge.words());
+    let repeat = format!(
+        "{} replay --exact {source}{}{}",
+        command_name(),
+        runs_option(runs),
+        checkers.words()
+    );
     print_header(&plan, &directory, &repeat);
     let ending = trials::recording::replay(&recording, &directory, stop, &Terminal);
-    let code = check_run(&plan, &directory, &ending, &repeat, judge, None);
+    let code = check_run(&plan, &directory, &ending, &repeat, checkers, None);
     reporter.add_run(directory.path(), &original.to_string_lossy());
     code
 }

@@ -15,16 +15,16 @@ use store_cli::Failure;
 use self::crash_state::check_state;
 use self::exact::{ExactArguments, replay_exactly};
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::check::JudgeArguments;
-use crate::options::execution::{Execution, conclude};
+use crate::options::check::CheckerOptions;
+use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::preflight;
-use crate::options::reproduction::{Kind, Reproduction, Unpack, missing_state};
+use crate::options::reproduction::{Reproduction, ReproductionKind, UnpackLocation, missing_state};
 use crate::options::single_run::{create_directory, execute};
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::{command_name, runs_option};
 use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::plan::Plan;
 use crate::trials::luck::{BugRate, Passes};
 use crate::trials::{self, Outcome, Seeds};
@@ -61,9 +61,9 @@ pub(crate) struct ReplayArguments {
     #[arg(long, hide = true, value_name = "COMMAND")]
     repeat: Option<String>,
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     #[command(flatten)]
-    judge: JudgeArguments,
+    checkers: CheckerOptions,
     #[command(flatten)]
     exact: ExactArguments,
     #[command(flatten)]
@@ -73,12 +73,14 @@ pub(crate) struct ReplayArguments {
 }
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    let origin = if arguments.exact.exact { Origin::Recorded } else { Origin::Live };
+    let origin =
+        if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
     arguments.result.report_with_runs(
         "replay",
         &arguments.runs,
-        arguments.snapshot.after(origin, |reporter| {
-            let reproduction = Reproduction::open(&arguments.plan, Unpack::Below(&arguments.runs))?;
+        arguments.snapshot.with_comparison(origin, |reporter| {
+            let reproduction =
+                Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
             replay_reproduction(&reproduction, arguments, reporter)
         }),
     )
@@ -91,25 +93,31 @@ fn replay_reproduction(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     match &reproduction.kind {
-        Kind::CrashState(None) => Err(missing_state()),
-        Kind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
+        ReproductionKind::CrashState(None) => Err(missing_state()),
+        ReproductionKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
             Err(Failure::usage(anyhow!("--record and --exact need a run, not a crash state")))
         }
-        Kind::CrashState(Some(state)) => {
+        ReproductionKind::CrashState(Some(state)) => {
             let finding = check_state(reproduction, state, arguments.times)?;
-            say(&format!("Verdict {}", finding.verdict()))?;
+            print_text(&format!("Verdict {}", finding.verdict()))?;
             reproduction.add_case(&[finding], reporter).map(exit_code)
         }
-        Kind::Plan | Kind::Recording if arguments.exact.exact => {
+        ReproductionKind::Plan | ReproductionKind::Recording if arguments.exact.exact => {
             let runs = reproduction.resolve(&arguments.runs)?;
             let _entered = reproduction.enter()?;
-            replay_exactly(&reproduction.path, &runs, &arguments.exact, arguments.judge, reporter)
+            replay_exactly(
+                &reproduction.path,
+                &runs,
+                &arguments.exact,
+                arguments.checkers,
+                reporter,
+            )
         }
-        Kind::Recording => {
+        ReproductionKind::Recording => {
             print_error("note: this runs the plan again; --exact replays the recording");
             replay_plan(reproduction, arguments, reporter)
         }
-        Kind::Plan => replay_plan(reproduction, arguments, reporter),
+        ReproductionKind::Plan => replay_plan(reproduction, arguments, reporter),
     }
 }
 
@@ -124,7 +132,7 @@ fn replay_plan(
         network_mode,
         times,
         execution,
-        judge,
+        checkers,
         repeat,
         pcap,
         record,
@@ -156,9 +164,9 @@ fn replay_plan(
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let command = reproduction.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command}{record}{runs}{}{}", network_mode.words(), judge.words())
+        format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.words())
     });
-    let result = execute(&plan, &directory, *network_mode, *record, &repeat, *judge);
+    let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
     reporter.add_run(directory.path(), &source.to_string_lossy());
     result
 }
@@ -181,7 +189,7 @@ fn replay_many(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let mut executor =
-        arguments.execution.graceful_executor(arguments.network_mode, arguments.judge)?;
+        arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     let runs = reporter.home(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
@@ -192,7 +200,7 @@ fn replay_many(
     };
     let result = executor.for_each(tasks, work, |_, outcome| {
         if arguments.record && outcome.verdict == Verdict::Invalid {
-            say(&format!(
+            print_text(&format!(
                 "Recorded a failure: {} replay --exact {}",
                 command_name(),
                 shell_word(&outcome.directory)
@@ -209,15 +217,17 @@ fn replay_many(
     reporter.collect(&[], None, result.is_err());
     if !outcomes.is_empty() {
         if result.is_err() {
-            say(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
+            print_text(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
         }
-        say(&format_counts(&outcomes, before))?;
-        reporter.waivers_used().iter().try_for_each(|it| say(it))?;
+        print_text(&format_counts(&outcomes, before))?;
+        reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
-            say(style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end())?;
+            print_text(
+                style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end(),
+            )?;
         }
-        say(&format!("\nThe runs are in {}", runs.display()))?;
+        print_text(&format!("\nThe runs are in {}", runs.display()))?;
     }
     match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
         // A violation counts, whatever the other runs would have shown.

@@ -13,10 +13,12 @@ use results::bench::{Gate, Step};
 use results::{RunInfo, Style};
 use store_cli::Failure;
 
-use super::{BenchArguments, NO_THRESHOLDS, Prepared, case, interruption, machine};
-use crate::options::execution::Execution;
+use super::{
+    BenchArguments, NO_THRESHOLDS, PreparedBenchmark, case, describe_machine, interruption,
+};
+use crate::options::execution::ExecutorOptions;
 use crate::options::waive::refuse_known_gaps;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::bench::{Benchmark, Pace};
@@ -80,8 +82,8 @@ impl GateArguments {
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
     fn known_gaps(&self, benchmark: &Benchmark, stored: &[Round]) -> Vec<Undecided> {
         let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
-        let planned =
-            Conditions::planned(&benchmark.description(), Some(machine())).with_rates(rates);
+        let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
+            .with_rates(rates);
         let mut gaps = conditions::gaps(&Round::gated(stored), &[planned], false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
         gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
@@ -92,7 +94,7 @@ impl GateArguments {
 /// Runs all rounds, writes the reports, and prints the result.
 pub(super) fn run(
     arguments: &BenchArguments,
-    prepared: Prepared,
+    prepared: PreparedBenchmark,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let (options, benchmark) = (&arguments.gate, &prepared.benchmark);
@@ -127,16 +129,20 @@ pub(super) fn run(
     gate.write(&home, &steps, [&old, &new]).map_err(Failure::harness)?;
     let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(home.clone()), ..case });
-    say(&format!("\n{}\nReport  {}", gate.text(style()), home.join("report.html").display()))?;
+    print_text(&format!(
+        "\n{}\nReport  {}",
+        gate.text(style()),
+        home.join("report.html").display()
+    ))?;
     Ok(exit_code(gate.ruling.verdict()))
 }
 
 fn execute(turns: &Turns, suite: &str) -> Result<()> {
-    let (mut done, count) = (0, turns.seeds.count());
+    let (mut completed, count) = (0, turns.seeds.count());
     print_error(&format!("bench   {suite}: {count} rounds in {}", turns.runs.display()));
     turns.execute(|| {
-        done += 1;
-        print_error(&format!("round {done} of {count} done"));
+        completed += 1;
+        print_error(&format!("round {completed} of {count} done"));
     })
 }
 
@@ -163,7 +169,7 @@ fn read_stored(path: &Path) -> Result<Vec<Round>> {
 
 fn turns(
     arguments: &BenchArguments,
-    prepared: &Prepared,
+    prepared: &PreparedBenchmark,
     has_stored: bool,
     home: PathBuf,
 ) -> Result<Turns, Failure> {
@@ -177,7 +183,7 @@ fn turns(
     let before =
         options.baseline.as_ref().filter(|_| !has_stored).map(|it| with_build(it, "before.yaml"));
     let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
-    let mut executor = Execution::default().executor(arguments.network_mode)?;
+    let mut executor = ExecutorOptions::default().executor(arguments.network_mode)?;
     executor.jobs = Some(1);
     Ok(Turns {
         before: before.transpose()?,

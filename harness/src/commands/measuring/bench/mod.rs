@@ -22,7 +22,7 @@ use crate::cluster::network_mode::NetworkMode;
 use crate::options::input::{seed, suite_text};
 use crate::options::preflight;
 use crate::options::waive::{WaiveOption, refuse_known_gaps};
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_line;
 use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
@@ -98,7 +98,7 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
 }
 
 /// A valid benchmark that is about to run.
-struct Prepared {
+struct PreparedBenchmark {
     /// Its file.
     text: String,
     benchmark: Benchmark,
@@ -108,7 +108,7 @@ struct Prepared {
     addresses: Vec<SocketAddr>,
 }
 
-fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
+fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
     let mut options = arguments.options.clone();
     options.is_external = !arguments.address.is_empty();
@@ -122,15 +122,21 @@ fn prepare(arguments: &BenchArguments) -> Result<Prepared, Failure> {
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
     preflight::check(&plan.suite, arguments.network_mode)?;
     warn_about_measurements();
-    Ok(Prepared { info: info(arguments, &benchmark, &plan), text, benchmark, plan, addresses })
+    Ok(PreparedBenchmark {
+        info: info(arguments, &benchmark, &plan),
+        text,
+        benchmark,
+        plan,
+        addresses,
+    })
 }
 
 fn measure(
     arguments: &BenchArguments,
-    prepared: Prepared,
+    prepared: PreparedBenchmark,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let Prepared { benchmark, plan, mut info, addresses, .. } = prepared;
+    let PreparedBenchmark { benchmark, plan, mut info, addresses, .. } = prepared;
     let origin = tokio::time::Instant::now();
     let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
@@ -167,7 +173,7 @@ fn measure(
         ruling: conclusion.ruling(&plan.suite.waive),
         checks: conclusion.checks,
         steps: recordings.iter().map(Step::of).collect(),
-        machine: Some(machine()),
+        machine: Some(describe_machine()),
     };
     if !recordings.is_empty() {
         if !bench.run.interrupted {
@@ -181,7 +187,11 @@ fn measure(
             reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
         }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
-        say(&format!("\n{}\nReport  {}", bench.text(style()), directory.report_html().display()))?;
+        print_text(&format!(
+            "\n{}\nReport  {}",
+            bench.text(style()),
+            directory.report_html().display()
+        ))?;
     }
     error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
 }
@@ -215,7 +225,7 @@ fn scope(benchmark: &Benchmark) -> Vec<Gap> {
 }
 
 /// Describes what decides the speed of this machine, and of the generator on it.
-fn machine() -> String {
+fn describe_machine() -> String {
     let processors = procfs::CpuInfo::current().ok();
     let field = |name: &str| processors.as_ref()?.get_field(0, name);
     // A virtual machine may have the same name for several generations.

@@ -14,7 +14,7 @@ use store_cli::Failure;
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::execution::conclude;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::result::{Reporter, ResultOptions};
 use crate::plan::suite::Embedded;
 use crate::targets::registry;
@@ -87,7 +87,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let scope = condense(runner.executor.scope());
     reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let page = home.join("report.html");
-    say(&format!(
+    print_text(&format!(
         "\n{}\n{}Report  {}",
         tradeoffs.text(style()),
         scope.text(style()),

@@ -16,9 +16,9 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::execution::{Execution, conclude};
+use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::waive::WaiveOption;
-use crate::output::console::{print_error, say, say_verbatim, style};
+use crate::output::console::{print_error, print_text, print_verbatim, style};
 use crate::output::invocation::command_line;
 use crate::output::profile::warn_about_measurements;
 use crate::output::result::{Reporter, ResultOptions};
@@ -73,11 +73,11 @@ pub(crate) struct SweepArguments {
     #[command(flatten)]
     result: ResultOptions,
     #[command(subcommand)]
-    built_in: Option<BuiltIn>,
+    built_in: Option<BuiltInSweep>,
 }
 
 #[derive(Debug, Subcommand)]
-enum BuiltIn {
+enum BuiltInSweep {
     /// Measure the trade-offs of Dynamo-style quorums, and recommend configurations
     Dynamo(Box<dynamo::DynamoArguments>),
 }
@@ -85,7 +85,7 @@ enum BuiltIn {
 #[derive(Debug, Args)]
 struct RunnerOptions {
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     #[command(flatten)]
     waive: WaiveOption,
     /// Directory for sweeps; each gets a directory of its own below it
@@ -113,14 +113,14 @@ impl RunnerOptions {
 
 /// Runs all cells, writes the reports, and prints the verdicts.
 pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
-    if let Some(BuiltIn::Dynamo(arguments)) = &arguments.built_in {
+    if let Some(BuiltInSweep::Dynamo(arguments)) = &arguments.built_in {
         return dynamo::sweep(arguments);
     }
     let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     if arguments.print {
         let table = arguments.axes.table().map_err(Failure::usage)?;
         table.compose(&faults).map_err(Failure::usage)?;
-        say_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
+        print_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
     }
     arguments.result.report("sweep", |reporter| run_cells(arguments, &faults, reporter))
@@ -146,7 +146,12 @@ fn run_cells(
         reporter.add_table(&name, &text(Style::PLAIN), &scope);
         sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
         let page = runner.home.join("report.html");
-        say(&format!("\n{}\n{}Report  {}", text(style()), scope.text(style()), page.display()))?;
+        print_text(&format!(
+            "\n{}\n{}Report  {}",
+            text(style()),
+            scope.text(style()),
+            page.display()
+        ))?;
     }
     conclude(verdict, ended)
 }

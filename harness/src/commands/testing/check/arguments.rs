@@ -10,9 +10,9 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use itertools::Itertools as _;
 
-use super::Source;
-use super::names::{FormatName, NamedProperty, Tuples, models, promises};
-use crate::options::check::JudgeArguments;
+use super::HistorySource;
+use super::names::{FormatName, NamedProperty, Tuples, model_parser, property_parser};
+use crate::options::check::CheckerOptions;
 use crate::options::waive::WaiveOption;
 use crate::output::result::ResultOptions;
 use crate::output::snapshot::SnapshotOptions;
@@ -31,10 +31,10 @@ pub(crate) struct CheckArguments {
     pub(super) histories: Vec<PathBuf>,
     /// Properties to check; inferred if omitted. For a run, some of those in its plan
     #[arg(short, long = "property", value_name = "PROPERTY", value_delimiter = ',',
-        value_parser = promises(), hide_possible_values = true)]
-    pub(super) promises: Vec<NamedProperty>,
+        value_parser = property_parser(), hide_possible_values = true)]
+    pub(super) named_properties: Vec<NamedProperty>,
     /// Data type of the keys; inferred if omitted
-    #[arg(short, long, value_parser = models())]
+    #[arg(short, long, value_parser = model_parser())]
     pub(super) model: Option<ModelName>,
     /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
     /// and register reads that an unknown initial value could explain are not violations
@@ -76,7 +76,7 @@ pub(crate) struct CheckArguments {
     pub(super) certificate: Option<PathBuf>,
     /// Verify this certificate against the history, and do nothing else
     #[arg(long, value_name = "CERTIFICATE", conflicts_with_all = [
-        "certificate", "promises", "json", "model", "initial", "failed_cas_observes", "export", "pictures", "stats",
+        "certificate", "named_properties", "json", "model", "initial", "failed_cas_observes", "export", "pictures", "stats",
         "time_budget",
     ])]
     pub(super) verify: Option<PathBuf>,
@@ -91,7 +91,7 @@ pub(crate) struct CheckArguments {
     #[arg(long)]
     pub(super) stats: bool,
     #[command(flatten)]
-    pub(super) judge: JudgeArguments,
+    pub(super) checkers: CheckerOptions,
     #[command(flatten)]
     pub(super) result: ResultOptions,
     #[command(flatten)]
@@ -100,7 +100,7 @@ pub(crate) struct CheckArguments {
     pub(super) snapshot: SnapshotOptions,
 }
 
-pub(super) const ONLY_BANKS: &str =
+pub(super) const BANK_OPTIONS_ERROR: &str =
     "--total and --accounts only affect banks: they need -p bank or -p constant-sum";
 
 const CHECK_EXAMPLES: &str = "\
@@ -180,12 +180,12 @@ fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 impl CheckArguments {
     /// Returns the properties of `--property`.
     pub(super) fn properties(&self) -> Vec<Property> {
-        self.promises.iter().map(|it| it.property).collect()
+        self.named_properties.iter().map(|it| it.property).collect()
     }
 
     /// Whether the options ask for more than a saved result can give.
     pub(super) fn needs_history(&self) -> bool {
-        self.promises.iter().any(|it| it.property.is_measurement())
+        self.named_properties.iter().any(|it| it.property.is_measurement())
             || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
     }
 
@@ -243,18 +243,19 @@ impl CheckArguments {
         } else {
             anyhow::ensure!(
                 !self.snapshot.is_given()
-                    || self.histories.len() == 1 && Source::is_at(&self.histories[0]),
+                    || self.histories.len() == 1 && HistorySource::is_at(&self.histories[0]),
                 "for several histories, give --snapshot a directory, such as snapshots/"
             );
         }
         // An option without effect is refused, because users would believe that it counts.
-        let asks = |promise: Property| self.promises.iter().any(|it| it.property == promise);
-        let is_order_judged = asks(Property::Linearizability) || self.promises.is_empty();
+        let asks =
+            |property: Property| self.named_properties.iter().any(|it| it.property == property);
+        let is_order_checked = asks(Property::Linearizability) || self.named_properties.is_empty();
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
         {
             anyhow::ensure!(
-                is_order_judged || !is_given,
+                is_order_checked || !is_given,
                 "{option} only affects linearizability: it needs -p linearizability"
             );
         }
@@ -266,8 +267,8 @@ impl CheckArguments {
             self.bank().is_unknown()
                 || asks(Property::Bank)
                 || asks(Property::ConstantSum)
-                || self.promises.is_empty(),
-            ONLY_BANKS
+                || self.named_properties.is_empty(),
+            BANK_OPTIONS_ERROR
         );
         if self.certificate.is_some() {
             self.certified()?;
@@ -279,9 +280,9 @@ impl CheckArguments {
         Ok(())
     }
 
-    /// Returns the promise for `--certificate`, if one was given.
+    /// Returns the property for `--certificate`, if one was given.
     pub(super) fn certified(&self) -> anyhow::Result<Option<Property>> {
-        let promise = match self.promises[..] {
+        let property = match self.named_properties[..] {
             [] => return Ok(None),
             [named] => named.property,
             _ => anyhow::bail!("--certificate takes one property, and several were given"),
@@ -289,11 +290,11 @@ impl CheckArguments {
         let is_listed = |it: &Property| it.is_certified() && !matches!(it, Property::Isolation(_));
         let known: Vec<&str> = Property::all().filter(is_listed).map(Property::name).collect();
         anyhow::ensure!(
-            promise.is_certified(),
-            "no certificate exists for {promise}, only for {} and isolation levels",
+            property.is_certified(),
+            "no certificate exists for {property}, only for {} and isolation levels",
             known.join(", ")
         );
-        Ok(Some(promise))
+        Ok(Some(property))
     }
 
     fn bank(&self) -> BankSetup {

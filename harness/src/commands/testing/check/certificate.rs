@@ -10,7 +10,7 @@ use checker::model::FailedCas;
 use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undecided, Verdict};
 use store_cli::OutputGuard;
 
-use super::selection::{Selected, is_about};
+use super::selection::{SelectedFindings, is_about};
 use crate::options::reproduction::Reproduction;
 use crate::output::console::print_error;
 
@@ -67,7 +67,7 @@ pub(super) fn verify(
     history: &History,
     path: &Path,
     run: Option<&Reproduction>,
-) -> Result<Selected> {
+) -> Result<SelectedFindings> {
     let name = path.display();
     let text = decoding::read(path).with_context(|| format!("failed to read {name}"))?;
     let certificate: Certificate = serde_json::from_slice(&text)
@@ -98,7 +98,7 @@ pub(super) fn verify(
     let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
     findings.extend(checker::selection::inactivity(history, &[property], failed_cas));
     findings.extend(checker::selection::unchecked_results(history, &[property]));
-    Ok(Selected { findings, ..Selected::default() })
+    Ok(SelectedFindings { findings, ..SelectedFindings::default() })
 }
 
 /// Returns the first key about which `certificate` makes no claim.

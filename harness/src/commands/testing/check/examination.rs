@@ -13,24 +13,24 @@ use store_cli::{Failure, OutputGuard};
 
 use super::arguments::CheckArguments;
 use super::history_result::HistoryResult;
-use super::reading::{self, Reading};
-use super::selection::{self, Selected};
-use super::source::Source;
+use super::reading::{self, TimedHistory};
+use super::selection::{self, SelectedFindings};
+use super::source::HistorySource;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
 use crate::options::reproduction::Reproduction;
 use crate::output::console::print_error;
 
 /// The name of the finding with the gaps of a history's files.
-const INPUT: &str = "input";
+const INPUT_FINDING: &str = "input";
 
 /// The warning for a history that is only sound in the order of its times.
-const BY_TIMES: &str = "timestamps contradict the line order, as when the logs of several clients are \
+const TIMESTAMP_ORDER_WARNING: &str = "timestamps contradict the line order, as when the logs of several clients are \
     concatenated: checked in timestamp order";
 
 /// The check of one history, while it is under way.
-struct Examination<'a> {
+struct HistoryCheck<'a> {
     path: &'a Path,
-    source: &'a Source,
+    source: &'a HistorySource,
     /// The run whose plan decides how the history is checked.
     run: Option<&'a Reproduction>,
     arguments: &'a CheckArguments,
@@ -41,13 +41,15 @@ struct Examination<'a> {
 }
 
 /// Checks the history at `path`, and writes the files that the options ask for.
-pub(super) fn examine<'a>(
+pub(super) fn check_history<'a>(
     path: &'a Path,
     arguments: &CheckArguments,
 ) -> Result<HistoryResult<'a>, Failure> {
-    let source = Source::at(path).map_err(Failure::usage)?;
-    let run =
-        source.run.as_ref().filter(|it| arguments.promises.is_empty() || it.plan_file().exists());
+    let source = HistorySource::at(path).map_err(Failure::usage)?;
+    let run = source
+        .run
+        .as_ref()
+        .filter(|it| arguments.named_properties.is_empty() || it.plan_file().exists());
     if let Some(option) = run.and(arguments.interpreting_option()) {
         return Err(Failure::usage(anyhow!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
@@ -62,7 +64,7 @@ pub(super) fn examine<'a>(
         let selected = selection::among_plan(findings, &arguments.properties());
         return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
     }
-    let mut examination = Examination {
+    let mut examination = HistoryCheck {
         path,
         source: &source,
         run,
@@ -72,7 +74,7 @@ pub(super) fn examine<'a>(
         gaps: Vec::new(),
         not_checked: Vec::new(),
     };
-    let (history, selected) = examination.carry_out()?;
+    let (history, selected) = examination.read_and_check()?;
     let plan = run.and_then(|run| run.recorded_plan().ok());
     let planned = plan.iter().flat_map(|it| &it.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
@@ -86,8 +88,8 @@ pub(super) fn examine<'a>(
     })
 }
 
-impl Examination<'_> {
-    fn carry_out(&mut self) -> Result<(History, Selected), Failure> {
+impl HistoryCheck<'_> {
+    fn read_and_check(&mut self) -> Result<(History, SelectedFindings), Failure> {
         if let Some(path) = &self.arguments.certificate {
             certificate::guard_output(&self.guard, path).map_err(Failure::usage)?;
         }
@@ -101,17 +103,17 @@ impl Examination<'_> {
         if let Some(first) = self.gaps.first() {
             selected
                 .findings
-                .push(Finding::unknown(INPUT, first).with_undecided(self.gaps.clone()));
+                .push(Finding::unknown(INPUT_FINDING, first).with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
         selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
         Ok((reading.history, selected))
     }
 
-    fn read(&self, read: reading::Reader) -> anyhow::Result<Reading> {
+    fn read(&self, read: reading::Reader) -> anyhow::Result<TimedHistory> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
         let reading = read(&self.source.files, format.map(Format::from), tuples.into())?;
-        Ok(Reading {
+        Ok(TimedHistory {
             history: self.arguments.prepare(reading.history, self.run.is_some()),
             ..reading
         })
@@ -133,7 +135,7 @@ impl Examination<'_> {
         let source = self.source;
         for file in &source.unread {
             let warning = format!("{} is empty or was not read", file.display());
-            if self.path.is_dir() && Source::has_events(file) {
+            if self.path.is_dir() && HistorySource::has_events(file) {
                 self.gaps.push(Reason::IncompleteHistory.because(&warning));
             } else {
                 self.not_checked.push(file.display().to_string());
@@ -142,14 +144,14 @@ impl Examination<'_> {
         }
     }
 
-    fn check(&mut self, reading: &mut Reading) -> Result<Selected, Failure> {
-        let (began, budget) = (Instant::now(), self.arguments.judge.start());
+    fn check(&mut self, reading: &mut TimedHistory) -> Result<SelectedFindings, Failure> {
+        let (start, budget) = (Instant::now(), self.arguments.checkers.start());
         let terms = self.arguments.terms(budget.budget());
         let mut selected = selection::check(self.run, &reading.history, self.arguments, &terms)?;
         if reading.history.times_go_back() {
             self.check_in_time_order(reading, &mut selected, &terms)?;
         }
-        let took = began.elapsed();
+        let took = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
@@ -169,8 +171,8 @@ impl Examination<'_> {
     /// Checks a history whose timestamps contradict its lines in their order too. A violation must exist in both.
     fn check_in_time_order(
         &mut self,
-        reading: &mut Reading,
-        selected: &mut Selected,
+        reading: &mut TimedHistory,
+        selected: &mut SelectedFindings,
         terms: &Terms,
     ) -> Result<(), Failure> {
         let not_checked = "the order of the timestamps, which contradicts that of the lines";
@@ -201,7 +203,7 @@ impl Examination<'_> {
         match (is_violated(selected), anomaly) {
             (true, None) => {
                 (*reading, *selected) = (sorted, by_times);
-                self.warn(BY_TIMES.to_owned());
+                self.warn(TIMESTAMP_ORDER_WARNING.to_owned());
             }
             (false, Some(anomaly)) => self.gaps.push(Reason::AmbiguousOrder.because(format!(
                 "the history has no violation in line order, but one in timestamp order: {}",
@@ -240,7 +242,11 @@ impl Examination<'_> {
     }
 
     /// Notes that the model of a register has skipped failed compare-and-sets, if it has.
-    fn unchecked_mismatches(&self, history: &History, selected: &Selected) -> Option<String> {
+    fn unchecked_mismatches(
+        &self,
+        history: &History,
+        selected: &SelectedFindings,
+    ) -> Option<String> {
         let ledger = history.ledger();
         let is_skipped = self.run.is_none()
             && !self.arguments.failed_cas_observes
@@ -260,7 +266,7 @@ impl Examination<'_> {
     fn write_files(
         &self,
         history: &History,
-        selected: &mut Selected,
+        selected: &mut SelectedFindings,
         terms: &Terms,
     ) -> anyhow::Result<()> {
         let arguments = self.arguments;
@@ -289,7 +295,7 @@ impl Examination<'_> {
     }
 }
 
-fn is_violated(selected: &Selected) -> bool {
+fn is_violated(selected: &SelectedFindings) -> bool {
     Ruling::of_findings(&selected.findings).is_violated
 }
 

@@ -9,7 +9,7 @@ use results::{Symptom, gaps};
 use serde::Serialize;
 
 use super::MESSAGE_CHARS;
-use super::selection::Selected;
+use super::selection::SelectedFindings;
 use crate::output::console::style;
 use crate::output::result::Reporter;
 
@@ -46,10 +46,10 @@ impl HistoryResult<'_> {
     /// Applies `waivers` to the findings, and derives the verdict from the rest.
     pub(super) fn of<'a>(
         history: &'a Path,
-        selected: Selected,
+        selected: SelectedFindings,
         waivers: &[Waiver],
     ) -> HistoryResult<'a> {
-        let Selected { mut findings, not_checked } = selected;
+        let SelectedFindings { mut findings, not_checked } = selected;
         for finding in findings.as_mut_slice() {
             finding.waive(waivers);
         }

@@ -19,27 +19,27 @@ use store_cli::{Failure, WRONG_USAGE};
 
 pub(crate) use self::arguments::CheckArguments;
 use self::history_result::HistoryResult;
-use self::selection::Selected;
-use self::source::Source;
-use crate::output::console::{hold_text, print_error, say};
+use self::selection::SelectedFindings;
+use self::source::HistorySource;
+use crate::output::console::{hold_text, print_error, print_text};
 use crate::output::failure::{exit_code, failure_text};
 use crate::output::result::Reporter;
-use crate::output::snapshot::Origin;
+use crate::output::snapshot::FindingsOrigin;
 
 /// Largest number of characters of a path or an error that is printed.
 const MESSAGE_CHARS: usize = 2_000;
 
-/// Judges each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
-/// still judged, and the exit code is [`WRONG_USAGE`].
+/// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
+/// still checked, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
     let histories = &arguments.histories;
     arguments.result.without_json_flag().report("check", |reporter| {
         arguments.validate().map_err(Failure::usage)?;
         let Some(snapshots) = arguments.snapshot.directory() else {
             let work = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
-            return arguments.snapshot.after(Origin::Recorded, work)(reporter);
+            return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, work)(reporter);
         };
-        snapshots.check_all(histories, Source::is_at, reporter, |path, reporter| {
+        snapshots.check_all(histories, HistorySource::is_at, reporter, |path, reporter| {
             check_all(&[path.to_owned()], arguments, reporter)
         })
     })
@@ -55,50 +55,53 @@ fn check_all(
     }
     let mut all = Vec::new();
     for path in paths {
-        let judged = match examination::examine(path, arguments) {
-            Ok(judged) => judged,
-            Err(failure) if failure.code == WRONG_USAGE => unread(path, &failure),
+        let result = match examination::check_history(path, arguments) {
+            Ok(result) => result,
+            Err(failure) if failure.code == WRONG_USAGE => report_unreadable(path, &failure),
             Err(failure) => return Err(failure),
         };
-        if judged.error.is_none() && !arguments.result.json {
-            print_result(&judged, arguments)?;
+        if result.error.is_none() && !arguments.result.json {
+            print_result(&result, arguments)?;
         }
-        judged.add_to(reporter);
-        all.push(judged);
+        result.add_to(reporter);
+        all.push(result);
     }
     if arguments.result.json {
-        say(&serde_json::to_string_pretty(&all).map_err(Failure::harness)?)?;
+        print_text(&serde_json::to_string_pretty(&all).map_err(Failure::harness)?)?;
     }
-    if all.iter().any(|judged| judged.error.is_some()) {
+    if all.iter().any(|result| result.error.is_some()) {
         return Ok(WRONG_USAGE);
     }
-    Ok(exit_code(Verdict::worst(all.iter().map(|judged| judged.verdict))))
+    Ok(exit_code(Verdict::worst(all.iter().map(|result| result.verdict))))
 }
 
 fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Result<(), Failure> {
     if arguments.verify.is_some() {
-        return say(&result.verification_text());
+        return print_text(&result.verification_text());
     }
     if !arguments.normalized {
-        return say(&result.text());
+        return print_text(&result.text());
     }
     let gaps = result.gaps_text();
     if !gaps.is_empty() {
         print_error(gaps.trim_end());
     }
     let findings = results::NormalizedFindings::v1(&result.findings);
-    say(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)
+    print_text(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)
 }
 
-/// Prints `failure`, and returns the result for a history that was not judged because of it.
-fn unread<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
-    let told = failure_text(failure);
+/// Prints `failure`, and returns the result for a history that was not checked because of it.
+fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
+    let message = failure_text(failure);
     // The error for a history quotes it, while that for a plan has several lines of its own.
     if failure.error.is::<HistoryError>() {
-        print_error(&one_line(&told, MESSAGE_CHARS));
+        print_error(&one_line(&message, MESSAGE_CHARS));
     } else {
-        print_error(&told);
+        print_error(&message);
     }
-    let error = told.strip_prefix("error: ").unwrap_or(&told).to_owned();
-    HistoryResult { error: Some(error), ..HistoryResult::of(path, Selected::default(), &[]) }
+    let error = message.strip_prefix("error: ").unwrap_or(&message).to_owned();
+    HistoryResult {
+        error: Some(error),
+        ..HistoryResult::of(path, SelectedFindings::default(), &[])
+    }
 }

@@ -1,4 +1,4 @@
-//! The names of formats, promises and models on the command line of `schism check`.
+//! The names of formats, properties and models on the command line of `schism check`.
 
 use std::ffi::OsStr;
 
@@ -62,15 +62,15 @@ pub(super) struct NamedProperty {
 }
 
 /// Returns the parser for `--property`, which also accepts older names.
-pub(super) fn promises() -> impl TypedValueParser<Value = NamedProperty> {
-    PromiseParser(PossibleValuesParser::new(Property::all().map(Property::name)))
+pub(super) fn property_parser() -> impl TypedValueParser<Value = NamedProperty> {
+    PropertyParser(PossibleValuesParser::new(Property::all().map(Property::name)))
 }
 
-/// Parses a promise. For a model of Elle that is not checked, the error names the nearest level.
+/// Parses a property. For a model of Elle that is not checked, the error names the nearest level.
 #[derive(Clone)]
-struct PromiseParser(PossibleValuesParser);
+struct PropertyParser(PossibleValuesParser);
 
-impl TypedValueParser for PromiseParser {
+impl TypedValueParser for PropertyParser {
     type Value = NamedProperty;
 
     fn parse_ref(
@@ -94,7 +94,7 @@ impl TypedValueParser for PromiseParser {
 }
 
 /// Returns the parser for `--model`.
-pub(super) fn models() -> impl TypedValueParser<Value = ModelName> {
+pub(super) fn model_parser() -> impl TypedValueParser<Value = ModelName> {
     PossibleValuesParser::new(ModelName::ALL.map(ModelName::name))
         .try_map(|name| name.parse::<ModelName>())
 }

@@ -25,13 +25,13 @@ const STANDARD_INPUT: &str = "-";
 const SEPARATOR: &[u8] = b"\n";
 
 /// A history, with the bytes and the time that reading it took.
-pub(super) struct Reading {
+pub(super) struct TimedHistory {
     pub(super) history: History,
     pub(super) bytes: u64,
     pub(super) took: Duration,
 }
 
-impl Reading {
+impl TimedHistory {
     /// Returns the line for `--stats`:
     /// `2000000 operations (167 MB) read in 0.240 s, checked in 0.130 s; at most 178 MB of memory`.
     pub(super) fn stats(&self, checked: Duration) -> String {
@@ -53,14 +53,14 @@ fn peak_memory() -> Option<u64> {
 }
 
 /// [`read`] or [`sorted`].
-pub(super) type Reader = fn(&[PathBuf], Option<Format>, Independent) -> Result<Reading>;
+pub(super) type Reader = fn(&[PathBuf], Option<Format>, Independent) -> Result<TimedHistory>;
 
 /// Reads one history from the concatenated `files`. If `format` is `None`, it is detected.
 pub(super) fn read(
     files: &[PathBuf],
     format: Option<Format>,
     independent: Independent,
-) -> Result<Reading> {
+) -> Result<TimedHistory> {
     let read = |order| read_in(order, files, format, independent);
     let is_unsorted = |error: &anyhow::Error| {
         matches!(error.downcast_ref::<HistoryError>(), Some(HistoryError::Order { .. }))
@@ -78,7 +78,7 @@ pub(super) fn sorted(
     files: &[PathBuf],
     format: Option<Format>,
     independent: Independent,
-) -> Result<Reading> {
+) -> Result<TimedHistory> {
     ensure!(can_repeat(files), "pass it as a file to check it in timestamp order as well");
     read_in(Order::Times, files, format, independent)
 }
@@ -94,17 +94,17 @@ fn read_in(
     files: &[PathBuf],
     format: Option<Format>,
     independent: Independent,
-) -> Result<Reading> {
+) -> Result<TimedHistory> {
     let name = files.first().map_or_default(|file| file.display().to_string());
-    let began = Instant::now();
-    let mut counting = ProgressReader { source: open(files)?, bytes: 0, told: began };
+    let start = Instant::now();
+    let mut counting = ProgressReader { source: open(files)?, bytes: 0, last_report: start };
     let options = Options { format, name: Some(&name), independent, order };
     let history = History::read(BufReader::with_capacity(1 << 16, &mut counting), &options)
         .map_err(|error| locate(error, files))?;
     if history.ledger().entries().len() > LARGE_OPERATIONS {
         profile::warn_about_large_history();
     }
-    Ok(Reading { history, bytes: counting.bytes, took: began.elapsed() })
+    Ok(TimedHistory { history, bytes: counting.bytes, took: start.elapsed() })
 }
 
 /// Names the file that has `error`, and converts its line in the concatenation to one of that file.
@@ -150,7 +150,7 @@ pub(super) fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
 struct ProgressReader {
     source: Box<dyn Read>,
     bytes: u64,
-    told: Instant,
+    last_report: Instant,
 }
 
 impl Read for ProgressReader {
@@ -160,8 +160,8 @@ impl Read for ProgressReader {
         if self.bytes > LARGE_BYTES {
             profile::warn_about_large_history();
         }
-        if self.told.elapsed() > PROGRESS_INTERVAL && std::io::stderr().is_terminal() {
-            self.told = Instant::now();
+        if self.last_report.elapsed() > PROGRESS_INTERVAL && std::io::stderr().is_terminal() {
+            self.last_report = Instant::now();
             print_error(&format!("… {} MB read", self.bytes / 1_000_000));
         }
         Ok(read)

@@ -10,15 +10,15 @@ use itertools::Itertools as _;
 use results::printable::one_line;
 use store_cli::Failure;
 
-use super::arguments::{CheckArguments, ONLY_BANKS};
+use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
 use crate::options::reproduction::Reproduction;
 
 /// The checks of a keyspace on which the verdicts of all its properties depend.
-const EVIDENCE: [&str; 2] = ["activity", "evidence"];
+const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];
 
 /// Findings, and what they leave out because it was not asked for.
 #[derive(Default)]
-pub(super) struct Selected {
+pub(super) struct SelectedFindings {
     pub(super) findings: Vec<Finding>,
     pub(super) not_checked: Vec<String>,
 }
@@ -29,8 +29,8 @@ pub(super) fn check(
     history: &History,
     arguments: &CheckArguments,
     terms: &Terms,
-) -> Result<Selected, Failure> {
-    if arguments.promises.iter().any(|it| it.is_item_only)
+) -> Result<SelectedFindings, Failure> {
+    if arguments.named_properties.iter().any(|it| it.is_item_only)
         && checker::Transactions::has_predicate_reads(history)
     {
         return Err(Failure::usage(anyhow!(
@@ -43,7 +43,7 @@ pub(super) fn check(
             [] => infer(history, terms).map_err(Failure::usage)?,
             _ => check_named(history, properties, terms),
         };
-        return Ok(Selected { findings, ..Selected::default() });
+        return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     };
     let mut findings =
         run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget)?;
@@ -61,7 +61,7 @@ pub(super) fn check(
 fn infer(history: &History, terms: &Terms) -> Result<Vec<Finding>> {
     let checkers = checker::for_history(history, terms);
     if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Property::Bank.name()) {
-        bail!(ONLY_BANKS);
+        bail!(BANK_OPTIONS_ERROR);
     }
     Ok(checker::check_all(history, &checkers))
 }
@@ -81,9 +81,12 @@ fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) 
 }
 
 /// Removes from the `findings` of a run those about other `properties`, if any are named. Evidence and crashes stay.
-pub(super) fn among_plan(findings: Vec<Finding>, properties: &[Property]) -> Result<Selected> {
+pub(super) fn among_plan(
+    findings: Vec<Finding>,
+    properties: &[Property],
+) -> Result<SelectedFindings> {
     if properties.is_empty() {
-        return Ok(Selected { findings, ..Selected::default() });
+        return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     }
     let is_checked = |property: &Property| findings.iter().any(|it| is_about(it, *property));
     if let Some(missing) = properties.iter().find(|it| !is_checked(it)) {
@@ -101,13 +104,13 @@ pub(super) fn among_plan(findings: Vec<Finding>, properties: &[Property]) -> Res
         is_named(finding)
             || match &finding.keyspace {
                 Some(keyspace) => {
-                    keyspaces.contains(keyspace) && EVIDENCE.contains(&&*finding.checker)
+                    keyspaces.contains(keyspace) && EVIDENCE_CHECKERS.contains(&&*finding.checker)
                 }
                 None => !Property::all().any(|it| is_about(finding, it)),
             }
     });
     let failed = others.iter().filter(|it| it.verdict() != Verdict::Valid);
-    Ok(Selected { findings, not_checked: failed.map(describe_omission).collect() })
+    Ok(SelectedFindings { findings, not_checked: failed.map(describe_omission).collect() })
 }
 
 fn describe_omission(finding: &Finding) -> String {

@@ -13,13 +13,13 @@ use results::RunDirectory;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::options::reproduction::{Reproduction, Unpack};
+use crate::options::reproduction::{Reproduction, UnpackLocation};
 
 /// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
-const DEPTH: usize = 3;
+const SEARCH_DEPTH: usize = 3;
 
 /// The files of a history.
-pub(super) struct Source {
+pub(super) struct HistorySource {
     /// The files, whose events belong to one history.
     pub(super) files: Vec<PathBuf>,
     /// The run or crash state, if the history was recorded by schism.
@@ -28,18 +28,21 @@ pub(super) struct Source {
     pub(super) unread: Vec<PathBuf>,
 }
 
-impl Source {
+impl HistorySource {
     /// Finds the history that `path` names.
-    pub(super) fn at(path: &Path) -> Result<Source> {
+    pub(super) fn at(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !Reproduction::is_at(path) {
-            return Ok(Source { unread: rest_of_report(path)?, ..Source::file(path.to_owned()) });
+            return Ok(HistorySource {
+                unread: rest_of_report(path)?,
+                ..HistorySource::file(path.to_owned())
+            });
         }
         // The directory of a suite holds many runs, and a link to the newest.
         let latest = path.join("latest");
-        match Source::in_directory(path)? {
+        match HistorySource::in_directory(path)? {
             Some(source) => Ok(source),
             None if latest.is_dir() => {
-                Source::in_directory(&latest)?.map_or_else(|| none(path), Ok)
+                HistorySource::in_directory(&latest)?.map_or_else(|| none(path), Ok)
             }
             None => none(path),
         }
@@ -60,27 +63,27 @@ impl Source {
         [file, &file.with_extension("")].iter().any(|it| is_operations(it) || is_watches(it))
     }
 
-    fn file(path: PathBuf) -> Source {
-        Source { files: vec![path], run: None, unread: Vec::new() }
+    fn file(path: PathBuf) -> HistorySource {
+        HistorySource { files: vec![path], run: None, unread: Vec::new() }
     }
 
-    fn of_schism(path: &Path) -> Result<Source, Failure> {
-        let run = Reproduction::open(path, Unpack::Temporarily)?;
+    fn of_schism(path: &Path) -> Result<HistorySource, Failure> {
+        let run = Reproduction::open(path, UnpackLocation::Temporarily)?;
         run.screen()?;
         let history = run.directory()?.history();
-        Ok(Source { run: Some(run), ..Source::file(history) })
+        Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })
     }
 
-    fn in_directory(path: &Path) -> Result<Option<Source>> {
+    fn in_directory(path: &Path) -> Result<Option<HistorySource>> {
         if Reproduction::is_at(path) || RunDirectory::open(path)?.history().exists() {
-            let source = Source::of_schism(path).map_err(|failure| failure.error)?;
+            let source = HistorySource::of_schism(path).map_err(|failure| failure.error)?;
             // The user may have compressed the history.
             if source.files[0].exists() || of_jepsen(path).is_none() {
                 return Ok(Some(source));
             }
         }
         if let Some(history) = of_jepsen(path) {
-            return Ok(Some(Source::file(history)));
+            return Ok(Some(HistorySource::file(history)));
         }
         if let Some(binary) =
             ["test.jepsen", "test.fressian"].iter().find(|name| path.join(name).exists())
@@ -109,7 +112,7 @@ impl Source {
         // The first object decides the format.
         files.sort_by_key(|file| is_watches(file));
         let has_operations = files.iter().any(|file| is_operations(file));
-        Ok(has_operations.then_some(Source { files, run: None, unread }))
+        Ok(has_operations.then_some(HistorySource { files, run: None, unread }))
     }
 }
 
@@ -121,7 +124,7 @@ fn of_jepsen(path: &Path) -> Option<PathBuf> {
     names.into_iter().flat_map(packed).find(|file| file.exists())
 }
 
-fn none(path: &Path) -> Result<Source> {
+fn none(path: &Path) -> Result<HistorySource> {
     let runs = runs_inside(path);
     let name = path.display();
     match &runs[..] {
@@ -136,15 +139,15 @@ fn none(path: &Path) -> Result<Source> {
     }
 }
 
-/// Returns the run directories inside `path`, sorted, down to [`DEPTH`].
+/// Returns the run directories inside `path`, sorted, down to [`SEARCH_DEPTH`].
 fn runs_inside(path: &Path) -> Vec<PathBuf> {
-    let walk = WalkDir::new(path).min_depth(1).max_depth(DEPTH).sort_by_file_name();
+    let walk = WalkDir::new(path).min_depth(1).max_depth(SEARCH_DEPTH).sort_by_file_name();
     // Links, such as `latest`, lead to runs that are found anyway.
     let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
     let mut runs = Vec::new();
     while let Some(entry) = walk.next() {
         if let Ok(directory) = entry.map(DirEntry::into_path)
-            && matches!(Source::in_directory(&directory), Ok(Some(_)))
+            && matches!(HistorySource::in_directory(&directory), Ok(Some(_)))
         {
             runs.push(directory);
             walk.skip_current_dir();

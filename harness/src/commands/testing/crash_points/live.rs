@@ -8,7 +8,7 @@ use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::options::execution::conclude;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::Reporter;
@@ -46,18 +46,18 @@ pub(super) fn enumerate(
             );
         }
         add_cases(&tally, &suite.suite, scope.clone(), reporter);
-        say(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
+        print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
         let known = tally.known();
         // The enumeration ends at its first unlisted violation.
         reporter.collect(&worst.outcome.findings, known.as_ref(), verdict != Verdict::Valid);
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
-            say(style().wrap("", &line).trim_end())?;
+            print_text(style().wrap("", &line).trim_end())?;
         }
         let has_known = known.is_some_and(|it| it.occurred().next().is_some());
         let verdict = if has_known { Verdict::Invalid } else { verdict };
         let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
         let states: usize = tally.trials.iter().map(|it| it.states).sum();
-        say(&format!(
+        print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             begun.elapsed()
         ))?;
@@ -102,26 +102,28 @@ fn replay_command(outcome: &Outcome) -> String {
 }
 
 fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
-    say(&format!("Point   {}", fault.description))?;
+    print_text(&format!("Point   {}", fault.description))?;
     for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
-        say(&format!("        {name}: {text}"))?;
+        print_text(&format!("        {name}: {text}"))?;
     }
     for kind in kinds(&outcome.findings) {
-        say(&format!("Anomaly {kind}"))?;
+        print_text(&format!("Anomaly {kind}"))?;
     }
     // An anomaly without operations, such as a crash or an outage, quotes the server.
     let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
     for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
-        say(style().wrap("        ", &anomaly.because).trim_end())?;
+        print_text(style().wrap("        ", &anomaly.because).trim_end())?;
     }
     for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
-        say(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
-        say(results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
-            .trim())?;
+        print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
+        print_text(
+            results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
+                .trim(),
+        )?;
     }
     if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
-        say(entries.trim_end())?;
+        print_text(entries.trim_end())?;
     }
-    say(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
-    say(&format!("Repeat  {}", replay_command(outcome)))
+    print_text(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
+    print_text(&format!("Repeat  {}", replay_command(outcome)))
 }

@@ -15,13 +15,13 @@ use store_cli::Failure;
 pub(crate) use self::recorded::worker;
 use crate::cluster::network_mode::NetworkMode;
 use crate::options::crash_sandbox::enter_sandbox;
-use crate::options::execution::Execution;
+use crate::options::execution::ExecutorOptions;
 use crate::options::input::{load_suite, suite_text};
 use crate::options::waive::WaiveOption;
 use crate::output::console::print_error;
 use crate::output::invocation::command_name;
-use crate::output::result::{Form, Reporter, ResultOptions};
-use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::result::{Reporter, ResultOptions, SnapshotForm};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::plan::Plan;
 use crate::plan::fault::{AtOnce, CrashKind, CrashPointSpec, FaultSpec, FilePattern};
 use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
@@ -29,7 +29,7 @@ use crate::plan::words::duration_or_seconds;
 use crate::trials::crash_points::live::Enumeration;
 use crate::trials::crash_points::server::needs_live_runs;
 
-const HOW: &str = "\
+const AFTER_HELP: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
 The states up to --depth come first. Unless that is given as 1, a fixed number of deeper
 and random states follows. With --time-limit, the search goes on until then.
@@ -50,7 +50,7 @@ const COMMAND_DEPTH: u64 = 100;
 const FSYNC_DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum By {
+enum CrashMethod {
     /// SIGKILL, which loses no write
     Kill,
     /// Changes without an fsync are lost, torn or reordered
@@ -63,7 +63,7 @@ enum By {
 
 /// Arguments of `schism crash-points`
 #[derive(Debug, Args)]
-#[command(after_help = HOW, mut_arg("jobs", |it| it.default_value("auto")))]
+#[command(after_help = AFTER_HELP, mut_arg("jobs", |it| it.default_value("auto")))]
 #[command(mut_arg("seeds", |it| it.default_value("1")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct CrashPointsArguments {
@@ -84,7 +84,7 @@ pub(crate) struct CrashPointsArguments {
     recovery: bool,
     /// What goes wrong [default: the suite's, else power-loss]
     #[arg(long, value_name = "KIND", value_enum)]
-    by: Option<By>,
+    by: Option<CrashMethod>,
     /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
     #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
     model: String,
@@ -113,7 +113,7 @@ pub(crate) struct CrashPointsArguments {
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     window: Option<Duration>,
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     /// Directory for the reports and the failing states
     #[arg(
         long,
@@ -138,9 +138,9 @@ impl CrashPointsArguments {
         Options {
             suite: name.to_owned(),
             fault: match (self.by, spec.by) {
-                (Some(By::FsyncError), _) => Fault::FsyncError,
-                (Some(By::Corruption), _) => Fault::Corruption,
-                (Some(By::Kill), _) | (None, Some(CrashKind::Kill)) => Fault::Kill,
+                (Some(CrashMethod::FsyncError), _) => Fault::FsyncError,
+                (Some(CrashMethod::Corruption), _) => Fault::Corruption,
+                (Some(CrashMethod::Kill), _) | (None, Some(CrashKind::Kill)) => Fault::Kill,
                 _ => Fault::PowerLoss,
             },
             model: Model { posix: self.model == "posix", append_holes: self.append_holes },
@@ -178,7 +178,7 @@ impl CrashPointsArguments {
         }
         spec.by = self
             .by
-            .map(|it| if it == By::Kill { CrashKind::Kill } else { CrashKind::PowerLoss })
+            .map(|it| if it == CrashMethod::Kill { CrashKind::Kill } else { CrashKind::PowerLoss })
             .or(spec.by)
             .or(Some(CrashKind::PowerLoss));
         spec.lasting = self.window.unwrap_or(spec.lasting);
@@ -197,12 +197,14 @@ impl CrashPointsArguments {
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
     arguments.result.report(
         "crash-points",
-        arguments.snapshot.after(Origin::Live, |reporter| test(arguments, reporter)),
+        arguments
+            .snapshot
+            .with_comparison(FindingsOrigin::Live, |reporter| test(arguments, reporter)),
     )
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    if arguments.snapshot.snapshot_form == Some(Form::Full) {
+    if arguments.snapshot.snapshot_form == Some(SnapshotForm::Full) {
         return Err(Failure::usage(anyhow!("the snapshot of a search is always an outline")));
     }
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
@@ -220,7 +222,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
             known_failures::validate_without_server(&commands.known_failures)
-                .map_err(|mistake| Failure::usage(SuiteError::meaning(name, &text, mistake)))?;
+                .map_err(|error| Failure::usage(SuiteError::meaning(name, &text, error)))?;
             test_commands(arguments, commands, name, reporter)
         }
         _ => test_server(arguments, name, reporter),
@@ -238,7 +240,7 @@ fn test_commands(
             "--live, --window and a command after `--` need a suite with a server"
         )));
     }
-    if arguments.by == Some(By::Corruption) && commands.corruption_exit_code.is_none() {
+    if arguments.by == Some(CrashMethod::Corruption) && commands.corruption_exit_code.is_none() {
         return Err(Failure::usage(anyhow!(
             "--by corruption must tell a clear error from wrong data. Let the check exit with a code of its own when the \
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
@@ -299,7 +301,7 @@ fn test_server(
         return Ok(code);
     }
     let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
-    if matches!(arguments.by, Some(By::FsyncError | By::Corruption)) {
+    if matches!(arguments.by, Some(CrashMethod::FsyncError | CrashMethod::Corruption)) {
         return Err(Failure::usage(anyhow!(
             "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"
         )));

@@ -7,7 +7,7 @@ use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::options::crash_sandbox::failure;
-use crate::output::console::{print_error, say, style};
+use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_line;
 use crate::output::result::Reporter;
@@ -45,7 +45,11 @@ pub(super) fn search(
     };
     reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
-    say(&format!("\n{}Report  {}", report.text(style()), home.join("report.html").display()))?;
+    print_text(&format!(
+        "\n{}Report  {}",
+        report.text(style()),
+        home.join("report.html").display()
+    ))?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Stop::Signal, _))) => {
             Err(Failure::harness(Stop::Signal))

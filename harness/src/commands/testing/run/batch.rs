@@ -10,14 +10,14 @@ use results::batch::Run;
 use store_cli::Failure;
 
 use super::options::RunOptions;
-use crate::options::execution::Execution;
+use crate::options::execution::ExecutorOptions;
 use crate::options::input::seed;
 use crate::options::preflight;
 use crate::output::console::print_error;
 use crate::output::failure::failure_text;
 use crate::output::github;
 use crate::output::invocation::command_name;
-use crate::output::result::{Output, Reporter};
+use crate::output::result::{Reporter, ResultFormat};
 use crate::output::snapshot::SnapshotDirectory;
 use crate::output::terminal::Terminal;
 use crate::run::pipeline::setup;
@@ -29,7 +29,7 @@ use crate::trials::{Seeds, home};
 #[command(next_help_heading = "Batches (several suites, or any option from here on)")]
 pub(super) struct BatchArguments {
     #[command(flatten)]
-    execution: Execution,
+    execution: ExecutorOptions,
     /// Do only this part of the runs, such as 2/4; `schism merge` joins the parts
     #[arg(long, value_name = "M/N")]
     shard: Option<Shard>,
@@ -49,7 +49,7 @@ pub(super) fn run(
     arguments: &RunOptions,
     options: &BatchArguments,
     snapshots: Option<SnapshotDirectory<'_>>,
-    output: Output,
+    output: ResultFormat,
     reporter: &mut Reporter,
 ) -> Result<(), Failure> {
     if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
@@ -60,7 +60,7 @@ pub(super) fn run(
     let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
     let mut executor =
-        options.execution.graceful_executor(arguments.network_mode, arguments.judge)?;
+        options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
     for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
@@ -153,7 +153,7 @@ fn selection(
     Ok(selection)
 }
 
-/// Loads all suites. Prints every mistake but the last, which it returns.
+/// Loads all suites. Prints every error but the last, which it returns.
 fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> {
     let (mut members, mut sources) = (BTreeMap::<String, Member>::new(), BTreeMap::new());
     let mut failures = Vec::new();
@@ -163,7 +163,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
             Ok(member) => {
                 let name = member.suite.suite.clone();
                 let first = *sources.entry(name.clone()).or_insert(source);
-                // Patterns that overlap name a suite twice, which is no mistake.
+                // Patterns that overlap name a suite twice, which is no error.
                 if members.get(&name).is_some_and(|known| known.suite != member.suite) {
                     failures.push(Failure::usage(anyhow!(
                         "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
@@ -185,9 +185,10 @@ fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let suite = arguments.load(source)?;
     preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
-    let healthy = if arguments.healthy { " --control" } else { "" };
-    let (network_mode, judge) = (arguments.network_mode.words(), arguments.judge.words());
+    let control = if arguments.is_control { " --control" } else { "" };
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
     let record = if arguments.record { " --record" } else { "" };
-    let command = format!("{} run {quoted}{healthy}{record}{network_mode}{judge}", command_name());
+    let command =
+        format!("{} run {quoted}{control}{record}{network_mode}{checkers}", command_name());
     Ok(Member { suite, file: github::suite_file(source), command })
 }

@@ -17,10 +17,10 @@ use crate::cluster::network_mode::NetworkMode;
 use crate::options::input::seed;
 use crate::options::preflight;
 use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
-use crate::output::console::{hold_text, say, say_verbatim};
+use crate::output::console::{hold_text, print_text, print_verbatim};
 use crate::output::invocation::{command_name, runs_option};
 use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{Origin, SnapshotOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::output::terminal::Terminal;
 use crate::output::{github, help};
 use crate::plan::Plan;
@@ -67,7 +67,7 @@ pub(crate) fn run(
         }),
         suites if snapshot.is_given() => result.report(
             "run",
-            snapshot.after(Origin::Live, |reporter| match suites {
+            snapshot.with_comparison(FindingsOrigin::Live, |reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
                     hold_text();
                     run_one(source, options, reporter)
@@ -98,21 +98,21 @@ fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
-    say_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
+    print_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
 }
 
 /// Runs a suite in this process.
 fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
     let seed = plan.seed;
-    let (command, kept) = (command_name(), runs_option(&arguments.runs));
-    let (network_mode, judged) = (arguments.network_mode.words(), arguments.judge.words());
-    let healthy = if arguments.healthy { " --control" } else { "" };
+    let (command, runs) = (command_name(), runs_option(&arguments.runs));
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
+    let control = if arguments.is_control { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
     let suite = shell_word(source) + &arguments.variables.words() + &arguments.waive.words();
     let repeat = format!(
-        "{command} run {suite} --seed {seed}{healthy}{pcap}{record}{kept}{network_mode}{judged}"
+        "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
     let directory = create_directory(&plan, &arguments.runs, reporter)?;
     let result = execute(
@@ -121,7 +121,7 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
         arguments.network_mode,
         arguments.record,
         &repeat,
-        arguments.judge,
+        arguments.checkers,
     );
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| with_known_failures(code, status))
@@ -136,10 +136,10 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
         ..RunOptions::default()
     };
     arguments.result.report("demo", |reporter| {
-        say(
+        print_text(
             "One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.",
         )?;
-        say("Clients are expected to read values that were overwritten long before.\n")?;
+        print_text("Clients are expected to read values that were overwritten long before.\n")?;
         run_one("stale-reads", &options, reporter)
     })
 }

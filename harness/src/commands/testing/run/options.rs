@@ -6,10 +6,10 @@ use clap::Args;
 use store_cli::Failure;
 
 use crate::cluster::network_mode::NetworkMode;
-use crate::options::check::JudgeArguments;
+use crate::options::check::CheckerOptions;
 use crate::options::input::load_suite_with;
 use crate::options::preflight;
-use crate::options::variables::Variables;
+use crate::options::variables::VariableOptions;
 use crate::options::waive::WaiveOption;
 use crate::output::invocation::default_runs;
 use crate::plan::suite::Suite;
@@ -28,9 +28,9 @@ pub(crate) struct RunOptions {
     pub(super) runs: PathBuf,
     /// Do a control run: disable the suite's planted bug; the run must then be valid
     #[arg(long = "control")]
-    pub(super) healthy: bool,
+    pub(super) is_control: bool,
     #[command(flatten)]
-    pub(super) variables: Variables,
+    pub(super) variables: VariableOptions,
     /// Print the plan, and start nothing
     #[arg(long, visible_alias = "dry-run")]
     pub(super) plan_only: bool,
@@ -44,7 +44,7 @@ pub(crate) struct RunOptions {
     #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
     pub(super) network_mode: NetworkMode,
     #[command(flatten)]
-    pub(super) judge: JudgeArguments,
+    pub(super) checkers: CheckerOptions,
     #[command(flatten)]
     pub(super) waive: WaiveOption,
 }
@@ -58,12 +58,12 @@ impl RunOptions {
         if self.record {
             preflight::check_recordable(&suite)?;
         }
-        if self.healthy && suite.bug.is_none() {
+        if self.is_control && suite.bug.is_none() {
             let message =
                 anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
             return Err(Failure::usage(message));
         }
-        Ok(if self.healthy { suite.healthy() } else { suite })
+        Ok(if self.is_control { suite.healthy() } else { suite })
     }
 }
 
@@ -73,13 +73,13 @@ impl Default for RunOptions {
             suites: vec!["smoke".to_owned()],
             seed: None,
             runs: default_runs(),
-            healthy: false,
-            variables: Variables::default(),
+            is_control: false,
+            variables: VariableOptions::default(),
             plan_only: false,
             pcap: false,
             record: false,
             network_mode: NetworkMode::default(),
-            judge: JudgeArguments::default(),
+            checkers: CheckerOptions::default(),
             waive: WaiveOption::default(),
         }
     }

@@ -12,19 +12,19 @@ use store::cluster::map::ClusterMap;
 use store::net::Address;
 use tokio::time::{Instant, sleep_until};
 
-use super::journal::Journal;
+use super::journal::DecisionLog;
 use super::policy_file::PolicyFile;
-use super::starter::{self, Progress, Started};
+use super::starter::{self, JoinProgress, JoiningNode};
 use crate::plan::scale::{Action, Meter, Scaler, Survey};
 use crate::targets::bundled::{membership, survey};
 use crate::targets::membership::{Change, ChangeError};
 use crate::targets::yaml::Definition;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
-const DECISION: Duration = Duration::from_secs(8);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Watches one cluster.
-pub(crate) struct Controller {
+pub(crate) struct ScaleController {
     /// Where the policy says that members are reached.
     given: BTreeSet<Address>,
     /// Where members were reached last. An address of a former member may be that of another cluster now.
@@ -36,13 +36,13 @@ pub(crate) struct Controller {
     every: Duration,
     meter: Meter,
     scaler: Scaler,
-    journal: Journal,
+    journal: DecisionLog,
     is_dry_run: bool,
     /// The node that was started last, until it has joined.
-    started: Option<Started>,
+    started: Option<JoiningNode>,
 }
 
-impl Controller {
+impl ScaleController {
     /// Prepares to follow `policy`, and to write decisions to `log` and to the terminal with `print`.
     pub(crate) fn new(
         policy: PolicyFile,
@@ -50,10 +50,10 @@ impl Controller {
         log: &Path,
         print: fn(&str) -> Result<()>,
         is_dry_run: bool,
-    ) -> Result<Controller> {
-        let definition = policy.definition().map_err(|mistake| anyhow::anyhow!(mistake.message))?;
+    ) -> Result<ScaleController> {
+        let definition = policy.definition().map_err(|error| anyhow::anyhow!(error.message))?;
         let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
-        Ok(Controller {
+        Ok(ScaleController {
             given: cluster.into_iter().collect(),
             known: BTreeSet::new(),
             options,
@@ -63,13 +63,13 @@ impl Controller {
             meter: Meter::new(nodes.keys().cloned()),
             nodes,
             scaler: Scaler::new(scale),
-            journal: Journal::open(log, print)?,
+            journal: DecisionLog::open(log, print)?,
             is_dry_run,
             started: None,
         })
     }
 
-    /// Looks at the cluster again and again. Returns an error if no member is reached at the first look.
+    /// Polls the cluster forever. Returns an error if the first poll reaches no member.
     pub(crate) async fn run(&mut self) -> Result<Infallible> {
         let (map, _) =
             survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
@@ -78,7 +78,7 @@ impl Controller {
         let mut next = start;
         loop {
             sleep_until(next).await;
-            self.look(start).await?;
+            self.poll(start).await?;
             next = (next + self.every).max(Instant::now());
         }
     }
@@ -94,7 +94,7 @@ impl Controller {
         Ok(())
     }
 
-    async fn look(&mut self, start: Instant) -> Result<()> {
+    async fn poll(&mut self, start: Instant) -> Result<()> {
         let addresses = &self.given | &self.known;
         let (map, mut survey) = match survey::ask(&addresses, &self.options).await {
             Ok((map, survey)) => (Some(map), survey),
@@ -102,11 +102,11 @@ impl Controller {
         };
         if let Some(map) = &map {
             self.known = map.members.iter().map(store::Member::client_address).collect();
-            self.follow_started(map, &mut survey)?;
+            self.poll_joining(map, &mut survey)?;
         }
         let observation = self.meter.add(start.elapsed(), &survey);
         let decision = self.scaler.decide(&observation);
-        self.journal.decided(&decision, &observation)?;
+        self.journal.record_decision(&decision, &observation)?;
         match map {
             Some(map) if !self.is_dry_run => match decision.action {
                 Action::Hold => Ok(()),
@@ -119,17 +119,17 @@ impl Controller {
 
     /// Reports what has become of the node that was started last. Until it has joined, that is a change
     /// under way.
-    fn follow_started(&mut self, map: &ClusterMap, survey: &mut Survey) -> Result<()> {
+    fn poll_joining(&mut self, map: &ClusterMap, survey: &mut Survey) -> Result<()> {
         let Some(started) = &mut self.started else { return Ok(()) };
-        let event = match started.look(map)? {
-            Progress::Joining(why) => {
+        let event = match started.poll(map)? {
+            JoinProgress::Joining(why) => {
                 survey.change.get_or_insert(why);
                 return Ok(());
             }
-            Progress::Joined => "has joined".to_owned(),
-            Progress::Failed(why) => why,
+            JoinProgress::Joined => "has joined".to_owned(),
+            JoinProgress::Failed(why) => why,
         };
-        self.journal.noted(&started.node, &event)?;
+        self.journal.record_event(&started.node, &event)?;
         self.started = None;
         Ok(())
     }
@@ -146,9 +146,9 @@ impl Controller {
         match started {
             Ok(started) => {
                 self.started = Some(started);
-                self.journal.noted(node, &format!("was started, and joins at {client}"))
+                self.journal.record_event(node, &format!("was started, and joins at {client}"))
             }
-            Err(why) => self.journal.noted(node, &format!("was not started: {why:#}")),
+            Err(why) => self.journal.record_event(node, &format!("was not started: {why:#}")),
         }
     }
 
@@ -156,24 +156,24 @@ impl Controller {
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
         let is_member = |node: &&String| map.has_member(node);
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
-        let (mut refusal, mut doubt) = ("no other member is known".to_owned(), None);
+        let (mut refusal, mut indeterminate) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {
             match membership::request(
                 self.options.endpoint(member.client_address()),
                 &Change::Leave { node: node.clone() },
-                DECISION,
+                CHANGE_TIMEOUT,
             )
             .await
             {
-                Ok(()) => return self.journal.noted(&node, "leaves"),
+                Ok(()) => return self.journal.record_event(&node, "leaves"),
                 Err(ChangeError::Refused(why)) => refusal = why,
-                Err(ChangeError::Indeterminate(why)) => doubt = Some(why),
+                Err(ChangeError::Indeterminate(why)) => indeterminate = Some(why),
             }
         }
-        let event = match doubt {
+        let event = match indeterminate {
             Some(why) => format!("was asked to leave, and may still do so: {why}"),
             None => format!("cannot leave now: {refusal}"),
         };
-        self.journal.noted(&node, &event)
+        self.journal.record_event(&node, &event)
     }
 }

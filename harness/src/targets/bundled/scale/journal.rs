@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::plan::scale::{Decision, Observation};
 
 /// Writes to the terminal and the log file.
-pub(super) struct Journal {
+pub(super) struct DecisionLog {
     log: File,
     print: fn(&str) -> Result<()>,
     /// The last decision on the terminal, without its figures.
@@ -30,18 +30,22 @@ pub(crate) fn is_log(path: &Path) -> bool {
         && first == *b"{"
 }
 
-impl Journal {
+impl DecisionLog {
     /// Opens the log file, and creates it with its directory if it does not exist.
-    pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<Journal> {
+    pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<DecisionLog> {
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         let log = created.and_then(|()| OpenOptions::new().create(true).append(true).open(path));
         let log = log.with_context(|| format!("failed to open {}", path.display()))?;
-        Ok(Journal { log, print, shown: String::new() })
+        Ok(DecisionLog { log, print, shown: String::new() })
     }
 
     /// Reports a decision with its reason. The terminal does not show the same one again and again while only
     /// its figures change.
-    pub(super) fn decided(&mut self, decision: &Decision, observation: &Observation) -> Result<()> {
+    pub(super) fn record_decision(
+        &mut self,
+        decision: &Decision,
+        observation: &Observation,
+    ) -> Result<()> {
         let Decision { action, reason } = decision;
         let mut line = json!({ "decision": action, "reason": reason });
         if let Ok(load) = &observation.load {
@@ -54,7 +58,7 @@ impl Journal {
     }
 
     /// Reports what became of a node.
-    pub(super) fn noted(&mut self, node: &str, event: &str) -> Result<()> {
+    pub(super) fn record_event(&mut self, node: &str, event: &str) -> Result<()> {
         self.write(
             Some(&format!("        {node} {event}")),
             json!({ "node": node, "event": event }),

@@ -49,7 +49,7 @@ impl PolicyFile {
         let file: PolicyFile =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
         let checked = file.validate();
-        checked.map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        checked.map_err(|error| SuiteError::meaning(name, text, error))?;
         Ok(file)
     }
 
@@ -57,7 +57,7 @@ impl PolicyFile {
         if self.cluster.is_empty() {
             return Err(ValidationError::at(steps!["cluster"], "names no address of a member"));
         }
-        self.scale.validate().map_err(|mistake| mistake.below("scale"))?;
+        self.scale.validate().map_err(|error| error.below("scale"))?;
         if self.nodes.is_empty() {
             return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
         }
@@ -75,7 +75,7 @@ impl PolicyFile {
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
 fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), ValidationError> {
-    let mistake =
+    let config_error =
         |message: String| ValidationError::at(steps!["target", "files", CONFIGURATION], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
@@ -96,19 +96,20 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
         return Ok(());
     };
     let config: store::Config = yaml::parse(text)
-        .map_err(|error| mistake(format!("is not a valid node configuration: {error}")))?;
+        .map_err(|error| config_error(format!("is not a valid node configuration: {error}")))?;
     if config.node != node {
-        return Err(
-            mistake(format!("configures {}, not {node}", config.node)).help("write node: {{node}}")
-        );
+        return Err(config_error(format!("configures {}, not {node}", config.node))
+            .help("write node: {{node}}"));
     }
     if !config.join {
-        return Err(mistake("does not ask to join the cluster".to_owned()).help("add join: true"));
+        return Err(
+            config_error("does not ask to join the cluster".to_owned()).help("add join: true")
+        );
     }
     let own = config.members.iter().find(|member| member.node == node);
     if own.is_none_or(|own| own.client != client) {
         let message = format!("does not have {node} among its members, at {client}");
-        return Err(mistake(message).help(
+        return Err(config_error(message).help(
             "- { node: {{node}}, client: \"{{ip}}:{{port}}\", peer: \"{{ip}}:{{port + 1}}\" }",
         ));
     }

@@ -22,14 +22,14 @@ use crate::targets::Launch;
 use crate::targets::yaml::{Addresses, Definition, Member};
 
 /// How long a connection may take that shows that an address is in use.
-const GREETING: Duration = Duration::from_millis(500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a node may take to join after the command that started it has ended, as a supervisor's does.
-const JOINING: Duration = Duration::from_mins(1);
+const JOIN_TIMEOUT: Duration = Duration::from_mins(1);
 /// The end of a log that is shown, in bytes.
-const LAST_WORDS: u64 = 400;
+const LOG_TAIL_BYTES: u64 = 400;
 
 /// A node that was started and is no member yet.
-pub(super) struct Started {
+pub(super) struct JoiningNode {
     pub(super) node: String,
     child: Child,
     since: Instant,
@@ -42,8 +42,8 @@ pub(super) fn start(
     directory: &Path,
     (node, number, client): (&str, usize, SocketAddr),
     map: &ClusterMap,
-) -> Result<Started> {
-    if TcpStream::connect_timeout(&client, GREETING).is_ok() {
+) -> Result<JoiningNode> {
+    if TcpStream::connect_timeout(&client, CONNECT_TIMEOUT).is_ok() {
         bail!("another process uses its address, {client}");
     }
     let directory =
@@ -69,31 +69,31 @@ pub(super) fn start(
         .process_group(0)
         .spawn()
         .with_context(|| format!("failed to start {program}"))?;
-    Ok(Started { node: node.to_owned(), child, since: Instant::now(), log })
+    Ok(JoiningNode { node: node.to_owned(), child, since: Instant::now(), log })
 }
 
 /// What has become of a node that was started.
-pub(super) enum Progress {
+pub(super) enum JoinProgress {
     Joining(String),
     Joined,
     Failed(String),
 }
 
-impl Started {
+impl JoiningNode {
     /// Returns whether the node has joined the cluster, whose latest map is `map`.
-    pub(super) fn look(&mut self, map: &ClusterMap) -> Result<Progress> {
+    pub(super) fn poll(&mut self, map: &ClusterMap) -> Result<JoinProgress> {
         if map.has_member(&self.node) {
-            return Ok(Progress::Joined);
+            return Ok(JoinProgress::Joined);
         }
         let (node, log, took) = (&self.node, self.log.display(), self.since.elapsed());
         match self.child.try_wait().context("failed to ask for the state of a process")? {
-            Some(status) if !status.success() || took > JOINING => {
-                let end = last_words(&self.log);
-                Ok(Progress::Failed(format!("has not joined ({status}); end of {log}: {end}")))
+            Some(status) if !status.success() || took > JOIN_TIMEOUT => {
+                let end = log_tail(&self.log);
+                Ok(JoinProgress::Failed(format!("has not joined ({status}); end of {log}: {end}")))
             }
-            _ => {
-                Ok(Progress::Joining(format!("{node} was started and has yet to join, see {log}")))
-            }
+            _ => Ok(JoinProgress::Joining(format!(
+                "{node} was started and has yet to join, see {log}"
+            ))),
         }
     }
 }
@@ -135,8 +135,8 @@ fn append(path: &Path) -> io::Result<File> {
 }
 
 /// Returns the end of a log, in one line.
-fn last_words(log: &Path) -> String {
-    logs::tail(log, LAST_WORDS).unwrap_or_default().trim().replace('\n', " | ")
+fn log_tail(log: &Path) -> String {
+    logs::tail(log, LOG_TAIL_BYTES).unwrap_or_default().trim().replace('\n', " | ")
 }
 
 #[cfg(test)]

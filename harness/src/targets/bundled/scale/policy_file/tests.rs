@@ -28,7 +28,7 @@ target:
 "#;
 
 /// Returns the error for the policy with `from` replaced by `to`.
-fn complaint(from: &str, to: &str) -> String {
+fn error_text(from: &str, to: &str) -> String {
     assert!(POLICY.contains(from), "the policy has no `{from}` to replace");
     let text = POLICY.replacen(from, to, 1);
     PolicyFile::parse("policy.yaml", &text).expect_err("a mistake").to_string()
@@ -54,12 +54,12 @@ fn the_configuration_of_a_node_lists_it_beside_the_members() {
 
 #[test]
 fn a_mistake_is_shown_with_its_line() {
-    insta::assert_snapshot!(complaint("min: 3", "min: 6"));
+    insta::assert_snapshot!(error_text("min: 3", "min: 6"));
 }
 
 #[test]
-fn every_mistake_is_named() {
-    for (from, to, told) in [
+fn every_error_is_named() {
+    for (from, to, expected) in [
         ("pause: 5m", "paus: 5m", "unknown field `paus`"),
         ("pause: 5m", "pause: 5", "a duration is a number with a unit"),
         ("[127.0.0.1:7000]", "[]", "cluster: names no address"),
@@ -73,8 +73,8 @@ fn every_mistake_is_named() {
         ("    node.yaml:", "    other.yaml:", "target: has no configuration for the nodes"),
         ("target:\n", "target:\n  like: etcd\n", "target.like: only nodes of the bundled store"),
     ] {
-        let complaint = complaint(from, to);
-        assert!(complaint.contains(told), "{to}: {complaint}");
+        let error_text = error_text(from, to);
+        assert!(error_text.contains(expected), "{to}: {error_text}");
     }
 }
 
