@@ -8,11 +8,13 @@ pub(crate) mod executor;
 pub(crate) mod explore;
 pub(crate) mod luck;
 mod outcome;
+pub(crate) mod recording;
 pub(crate) mod runner;
 pub(crate) mod search;
 mod seeds;
 pub(crate) mod selftest;
 pub(crate) mod shrink;
+pub(crate) mod site;
 pub(crate) mod subject;
 pub(crate) mod sweep;
 

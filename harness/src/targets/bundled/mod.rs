@@ -1,7 +1,7 @@
 //! The bundled store as a target.
 
 pub mod clients;
-pub(crate) mod clock;
+
 mod config;
 pub mod control;
 mod foreign;
@@ -9,6 +9,8 @@ pub(crate) mod inspection;
 mod key_report;
 pub(crate) mod keyspaces;
 pub(crate) mod membership;
+pub(crate) mod node_hooks;
+pub(crate) mod scale;
 mod settings;
 pub(crate) mod survey;
 mod validate;
@@ -19,6 +21,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use async_trait::async_trait;
+use store_cli::INSECURE_VARIABLE;
 use workloads::Protocol;
 
 use crate::cluster::marks;
@@ -36,9 +39,6 @@ use crate::plan::targets::{
 };
 
 pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
-
-/// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
-pub(crate) const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
 
 /// The client port under `schism up`, so that `redis-cli -h n1` finds it.
 const REDIS_PORT: u16 = 6379;

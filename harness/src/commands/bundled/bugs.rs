@@ -1,0 +1,36 @@
+//! `schism bugs`: lists the bugs that can be planted in the store, and the suites that find them.
+
+use clap::Args;
+use store_cli::Failure;
+
+use crate::output::console::print_text;
+use crate::plan::suite::Embedded;
+
+/// Arguments of `schism bugs`
+#[derive(Debug, Args)]
+pub(crate) struct BugsArguments {
+    /// Show only this bug, with the suite that finds it
+    bug: Option<store::Bug>,
+}
+
+const USAGE_HINT: &str = "\
+Each bug has an embedded suite of the same name that finds it:
+  schism run NAME              run it with the bug in every node: invalid
+  schism run NAME --control    run it without the bug: valid
+To plant a bug in a suite of your own, write `bug: NAME`.";
+
+/// Prints every bug, or one with its suite.
+pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
+    store_cli::require_planted_bugs(true)?;
+    let is_requested = |bug: &&store::Bug| arguments.bug.is_none_or(|it| it == **bug);
+    for bug in store::Bug::ALL.iter().filter(is_requested) {
+        print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
+    }
+    match arguments.bug.and_then(|bug| Embedded::named(bug.name())) {
+        Some(suite) => {
+            print_text(&format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text))
+        }
+        None => print_text(USAGE_HINT),
+    }?;
+    Ok(0)
+}

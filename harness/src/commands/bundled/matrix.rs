@@ -1,0 +1,149 @@
+//! `schism matrix`: compares runs of each configuration under each fault with what theory predicts.
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use anyhow::Context;
+use checker::Verdict;
+use clap::Args;
+use results::batch::Run;
+use results::sweep::Heading;
+use store_cli::Failure;
+
+use crate::options::execution::conclude;
+use crate::options::search::SearchOptions;
+use crate::output::console::{print_error, print_text, print_verbatim, style};
+use crate::output::result::Reporter;
+use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
+use crate::trials::sweep::{Cell, Grid, Table, Tally};
+
+const EXAMPLES: &str = "\
+Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
+violated. Runs of cells that match their prediction are removed.
+
+Examples:
+  schism matrix                                    the whole table, in some minutes
+  schism matrix --row abd --seeds 20               a row that must never show a violation
+  schism matrix --row lww --column clock --print   print the suite of one cell for `schism run`
+
+Exit codes: 0 every cell is as predicted, 1 some are not, 2 runs could not decide or the time
+limit was reached, 255 the harness failed.";
+
+/// Arguments of `schism matrix`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/matrix")))]
+#[command(mut_arg("seeds", |it| it.default_value("3")))]
+pub(crate) struct MatrixArguments {
+    /// File with predictions of your own; if omitted, the built-in ci/suites/matrix.yaml
+    file: Option<PathBuf>,
+    /// Run only this row; may be repeated
+    #[arg(long, value_name = "ROW")]
+    row: Vec<String>,
+    /// Run only this column; may be repeated
+    #[arg(long, value_name = "COLUMN")]
+    column: Vec<String>,
+    /// Print the suites of the cells, and run nothing
+    #[arg(long, visible_alias = "dry-run", conflicts_with = "ResultOptions")]
+    print: bool,
+    #[command(flatten)]
+    search: SearchOptions,
+}
+
+/// Runs the selected cells, and prints the table.
+pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
+    if arguments.print {
+        let (matrix, numbers) = select(arguments)?;
+        return print(numbers.iter().map(|&number| &matrix.cells[number]));
+    }
+    arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
+}
+
+/// Returns the table, and the numbers of the selected cells.
+fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
+    let matrix = read(arguments).map_err(Failure::usage)?;
+    require_known(&arguments.row, &names(&matrix.configurations), "row")?;
+    let names = names(&matrix.faults);
+    let columns = &arguments.column;
+    require_known(columns, &names, "column")?;
+    let among =
+        |requested: &[String], name: &String| requested.is_empty() || requested.contains(name);
+    let is_asked =
+        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(columns, &cell.fault);
+    let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
+    Ok((matrix, numbers))
+}
+
+fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let (matrix, mut numbers) = select(arguments)?;
+    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
+    numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
+    if numbers.is_empty() {
+        return Err(Failure::usage(anyhow::anyhow!(
+            "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
+        )));
+    }
+    let begun = Instant::now();
+    let search = arguments.search.start(reporter)?;
+    let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
+    for tally in tallies.values() {
+        let cell = tally.cell;
+        reporter.add(Run {
+            message: complaints(tally).join("\n"),
+            duration_ms: tally.took.as_millis() as u64,
+            directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
+            ..reporter.case(&name, &cell.title(), tally.agreement())
+        });
+    }
+    let text = render(&matrix, &tallies);
+    let scope = search.executor.scope();
+    reporter.add_table(&name, &text, &scope);
+    print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
+    let verdict = Verdict::worst(tallies.values().map(Tally::agreement));
+    let kept = if verdict == Verdict::Valid || tallies.is_empty() {
+        String::new()
+    } else {
+        format!("; runs that differ from the prediction are in {}", search.runs.display())
+    };
+    let runs: u64 = tallies.values().map(Tally::run_count).sum();
+    let plural = if tallies.len() == 1 { "" } else { "s" };
+    let (cells, took) = (tallies.len(), begun.elapsed());
+    print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
+    conclude(verdict, result)
+}
+
+fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
+    let Some(file) = &arguments.file else {
+        return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
+    };
+    let name = file.display().to_string();
+    let text = decoding::read_text(file).with_context(|| format!("failed to read {name}"))?;
+    Table::parse(&name, &text)?.compose_predicted()
+}
+
+fn names(headings: &[Heading]) -> Vec<&str> {
+    headings.iter().map(|heading| heading.name.as_str()).collect()
+}
+
+/// Returns an error for the first name in `asked` that is not in `known`.
+fn require_known(requested: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
+    match requested.iter().find(|name| !known.contains(&name.as_str())) {
+        None => Ok(()),
+        Some(name) => {
+            let known = known.join(", ");
+            Err(Failure::usage(anyhow::anyhow!(
+                "there is no {kind} `{name}`; available: {known}\nhelp: {}",
+                results::UPGRADE_HELP
+            )))
+        }
+    }
+}
+
+/// Prints the suites of `cells` as separate YAML documents.
+fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
+    for (number, cell) in cells.enumerate() {
+        let text = serde_yaml::to_string(&cell.suite);
+        let text = text.context("failed to write a suite").map_err(Failure::harness)?;
+        print_verbatim(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
+    }
+    Ok(0)
+}

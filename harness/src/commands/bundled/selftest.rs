@@ -1,0 +1,68 @@
+//! `schism selftest`: checks that planted bugs are found, and that runs without them are valid.
+
+use std::time::Instant;
+
+use checker::Verdict;
+use clap::Args;
+use results::batch::Run;
+use store::Bug;
+use store_cli::Failure;
+
+use crate::options::execution::conclude;
+use crate::options::search::SearchOptions;
+use crate::output::console::{print_error, print_text, style};
+use crate::output::result::Reporter;
+use crate::trials::selftest::{run_trials, table};
+
+const EXAMPLES: &str = "\
+For each bug and seed, the suite of the bug is run until the expected checker reports a violation.
+The same suite without the bug (the control run) is run once, and must be valid. Runs that end as
+expected are removed.
+
+Examples:
+  schism selftest --seeds 1                  every bug with one seed, in some minutes
+  schism selftest ack-one-short --seeds 20
+
+Exit codes: 0 every bug was found and every control run was valid, 1 a bug was missed or a control
+run was invalid, 2 a control run was unknown or the time limit was reached, 255 the harness failed.";
+
+/// Arguments of `schism selftest`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/selftest")))]
+#[command(mut_arg("seeds", |it| it.default_value("20")))]
+pub(crate) struct SelftestArguments {
+    /// Test only these bugs (see `schism bugs`); if omitted, all
+    bugs: Vec<Bug>,
+    #[command(flatten)]
+    search: SearchOptions,
+}
+
+/// Runs the selected bugs with their control runs, and prints the table.
+pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
+    arguments.search.result.report("selftest", |reporter| test_bugs(arguments, reporter))
+}
+
+fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    store_cli::require_planted_bugs(true)?;
+    let begun = Instant::now();
+    let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
+    let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();
+    let search = arguments.search.start(reporter)?;
+    let (rows, result) = run_trials(&search, &bugs, print_error);
+    let scope = search.executor.scope();
+    for row in &rows {
+        let case = reporter.case("", &row.bug.to_string(), row.verdict());
+        reporter.add(Run { message: row.summary(), directory: Some(search.runs.clone()), ..case });
+    }
+    let text = table(&rows);
+    reporter.add_table("", &text, &scope);
+    print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
+    let verdict = Verdict::worst(rows.iter().map(crate::trials::selftest::Row::verdict));
+    let kept = if verdict == Verdict::Valid || rows.is_empty() {
+        String::new()
+    } else {
+        format!("; unexpected runs are in {}", search.runs.display())
+    };
+    print_error(&format!("\n{} bugs in {:.0?}{kept}", rows.len(), begun.elapsed()));
+    conclude(verdict, result)
+}

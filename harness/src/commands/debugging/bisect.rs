@@ -1,0 +1,152 @@
+//! `schism bisect`: finds the first of several builds in which a suite or plan is invalid.
+
+use std::path::PathBuf;
+
+use anyhow::anyhow;
+use checker::Verdict;
+use clap::Args;
+use itertools::chain;
+use results::batch::Run;
+use store_cli::Failure;
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{ExecutorOptions, conclude};
+use crate::options::input::{load_suite, read_plan};
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::default_runs;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::trials::Seeds;
+use crate::trials::bisect::{BuildResult, first_bad};
+use crate::trials::executor::Stop;
+use crate::trials::subject::{Document, Subject};
+
+const EXAMPLES: &str = "\
+A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is
+bad if any run is invalid, and good if all runs complete and most are valid. Others are skipped.
+
+Examples:
+  schism bisect etcd-single --good 3.4.23/etcd --bad 3.4.3/etcd 3.4.16/etcd
+  schism bisect smallest.yaml --good old/schism --bad new/schism
+
+Exit codes: 0 the first bad build was found, 2 builds without a verdict or the time limit leave it
+open, 254 wrong usage, or --good is bad or --bad is good, 255 one of those two cannot be run.";
+
+/// Arguments of `schism bisect`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
+#[command(mut_arg("seeds", |it| it.conflicts_with("seed")))]
+pub(crate) struct BisectArguments {
+    /// Suite (file or name of an embedded one), or a plan to replay
+    what: String,
+    /// Executable of a build without the violation
+    #[arg(long, value_name = "BUILD")]
+    good: PathBuf,
+    /// Executable of a later build with the violation
+    #[arg(long, value_name = "BUILD")]
+    bad: PathBuf,
+    /// Executables of the builds between them, in order from good to bad
+    between: Vec<PathBuf>,
+    /// Random seed, if a suite is run
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// Runs of each build with each seed
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    times: u8,
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    /// Keep the runs below this directory; without it and --results, they are removed
+    #[arg(long, value_name = "DIR", conflicts_with = "results")]
+    runs: Option<PathBuf>,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Finds and prints the first bad build.
+pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
+    arguments.result.report("bisect", |reporter| find_build(arguments, reporter))
+}
+
+fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let document = match read_plan(arguments.what.as_ref()) {
+        Ok(_) if arguments.execution.seeds.is_some() => {
+            return Err(Failure::usage(anyhow!(
+                "a plan has its own seed: use --times, not --seeds"
+            )));
+        }
+        Ok(plan) => Document::Plan(plan),
+        Err(_) => Document::Suite(load_suite(&arguments.what)?),
+    };
+    match search(&Subject::new(&arguments.what, document), arguments, reporter) {
+        Err(failure) if failure.error.is::<Stop>() => {
+            conclude(Verdict::Unknown, Err(failure.error))
+        }
+        result => result,
+    }
+}
+
+fn search(
+    subject: &Subject,
+    arguments: &BisectArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let BisectArguments { good, between, bad, execution, times, .. } = arguments;
+    let builds: Vec<_> = chain!([good], between, [bad]).collect();
+    let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
+    let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
+    let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
+    let kept = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
+    let test = |index: usize| {
+        let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
+        let home = kept.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
+        let build =
+            subject.with_build(builds[index], home.join("build.yaml")).map_err(Failure::usage)?;
+        let result =
+            BuildResult::of(&build, seeds, *times, &executor, &home).map_err(Failure::harness)?;
+        print_error(&format!("{}: {result}", builds[index].display()));
+        Ok(result)
+    };
+    for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
+        let (result, build) = (test(index)?, builds[index].display());
+        return Err(match result.verdict() {
+            verdict if verdict == expected => continue,
+            Verdict::Invalid => {
+                Failure::usage(anyhow!("{build} is not good: it shows a violation"))
+            }
+            Verdict::Valid => {
+                Failure::usage(anyhow!("{build} is not bad in these runs; raise --times"))
+            }
+            Verdict::Unknown if result.errors.is_empty() => Failure {
+                code: exit_code(Verdict::Unknown),
+                error: anyhow!("{build} is neither good nor bad; --runs DIR keeps its reports"),
+            },
+            Verdict::Unknown => {
+                Failure::harness(anyhow!("{build} cannot be run; --runs DIR keeps its logs"))
+            }
+        });
+    }
+    let candidates = &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?];
+    let answer = if let [first] = candidates {
+        format!("{} is the first bad build", first.display())
+    } else {
+        let head = "Builds without a verdict were skipped. The first bad build is one of:";
+        let names = itertools::join(candidates.iter().map(|it| it.display()), "\n  ");
+        format!("{head}\n  {names}")
+    };
+    let gap = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
+    let verdict = Verdict::of(false, gap.as_slice());
+    let scope = executor.scope();
+    print_error(scope.text(style()).trim_end());
+    let case = reporter.case(&arguments.what, "first bad build", verdict);
+    reporter.add(Run {
+        message: answer.clone(),
+        details: answer.clone(),
+        directory: kept,
+        scope,
+        ..case
+    });
+    print_text(&answer).map(|()| exit_code(verdict))
+}

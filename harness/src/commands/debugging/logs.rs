@@ -1,0 +1,161 @@
+//! `schism logs`: prints the logs of all nodes, merged with the other events of a run.
+
+use std::io::{self, BufWriter, Write};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use checker::{Finding, History};
+use clap::Args;
+use results::RunDirectory;
+use results::events::{Filter, OutputFormat, RunEvents};
+use store_cli::Failure;
+
+use crate::output::console::print_error;
+use crate::output::result::ResultFormat;
+use crate::run::judge::read_history;
+
+const HELP: &str = "\
+Times are seconds since the history began, and negative while the cluster starts. Lines are marked:
+  |  log line    !  log line that is unusual for this run    *  fault, process or leader    >  operation
+  ~  gossip, hint, repair or sibling in the bundled store
+
+Examples:
+  schism logs runs/etcd/latest --counterexample
+  schism logs runs/etcd/latest --node n1 --from 12.5 --to 14
+  schism logs runs/etcd/latest --trace > trace.json";
+
+/// Arguments of `schism logs`
+#[derive(Debug, Args)]
+#[command(after_help = HELP)]
+pub(crate) struct LogsArguments {
+    /// Run directory
+    run: PathBuf,
+    /// Show the time and operations of the report's first counterexample, or of the one with this number
+    #[arg(long, value_name = "NUMBER", num_args = 0..=1, default_missing_value = "1")]
+    counterexample: Option<NonZeroUsize>,
+    /// Show the time and operations of this key, such as register:3
+    #[arg(long)]
+    key: Option<String>,
+    /// Show the operations of all clients too
+    #[arg(long)]
+    operations: bool,
+    /// Show only these nodes, separated by commas
+    #[arg(long, value_delimiter = ',')]
+    node: Vec<String>,
+    /// Begin at this time, such as 12.5 or 12500ms
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    from: Option<i64>,
+    /// End at this time
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    to: Option<i64>,
+    /// What to print; both forms of JSON have an object for each event, on a line of its own
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
+    output: ResultFormat,
+    /// Short for --output json
+    #[arg(long)]
+    json: bool,
+    /// Print a trace for Perfetto, with all operations
+    #[arg(long, conflicts_with = "json")]
+    trace: bool,
+}
+
+/// Parses a time, and returns nanoseconds.
+fn time(text: &str) -> Result<i64, String> {
+    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
+    let time = seconds.map_or_else(|| crate::plan::words::duration(text), Ok)?;
+    Ok(sign * i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
+}
+
+pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
+    let run = RunDirectory::open(&results::artifact::complete_copy(&arguments.run))
+        .map_err(Failure::usage)?;
+    // Operations are masked with the secrets that the run had.
+    results::artifact::Screen::new(run.path()).map_err(Failure::usage)?;
+    // A cluster that did not start has logs, but no history.
+    let history = match read_history(&run.history()) {
+        Err(error) if run.events().exists() => {
+            print_error(&format!("warning: faults and operations are not shown: {error:#}"));
+            History::from_events(Vec::new()).map_err(Failure::usage)?
+        }
+        history => history.map_err(Failure::usage)?,
+    };
+    let events = RunEvents::load(&run, &history)
+        .with_context(|| format!("failed to read {}", run.events().display()));
+    let events = events.map_err(Failure::usage)?;
+    let filter = arguments.filter(&run, &history, &events).map_err(Failure::usage)?;
+    if !events.has_journal() {
+        print_error(
+            "note: this run has not recorded the times of its logs; read them in nodes/*/node.log",
+        );
+    }
+    for log in events.changed_logs() {
+        print_error(&format!(
+            "warning: {} has changed since its times were recorded, so they may be wrong",
+            log.display()
+        ));
+    }
+    let format = match arguments {
+        LogsArguments { trace: true, .. } => OutputFormat::Trace,
+        LogsArguments { json: true, .. }
+        | LogsArguments { output: ResultFormat::Json | ResultFormat::Ndjson, .. } => {
+            OutputFormat::Json
+        }
+        _ => OutputFormat::Text,
+    };
+    let mut out = BufWriter::new(io::stdout().lock());
+    match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
+        result => result
+            .map(|()| 0)
+            .context("failed to write to standard output")
+            .map_err(Failure::harness),
+    }
+}
+
+impl LogsArguments {
+    fn filter(
+        &self,
+        run: &RunDirectory,
+        history: &History,
+        events: &RunEvents<'_>,
+    ) -> Result<Filter> {
+        ensure!(self.to.is_none() || self.from <= self.to, "--from is after --to");
+        let nodes = events.nodes();
+        for node in &self.node {
+            ensure!(
+                nodes.is_empty() || nodes.contains(&&**node),
+                "there is no node {node}; there are {}",
+                nodes.join(", ")
+            );
+        }
+        if let Some(key) = &self.key {
+            let example = history
+                .operations()
+                .iter()
+                .find_map(|it| it.key.as_deref())
+                .unwrap_or("register:0");
+            ensure!(
+                events.has_key(key),
+                "no operation has the key {key}; keys look like {example}"
+            );
+        }
+        let mut filter = Filter::default();
+        if let Some(number) = self.counterexample {
+            let findings: Vec<Finding> = crate::trials::read(&run.findings())?;
+            let all = events.counterexamples(&findings);
+            ensure!(
+                number.get() <= all.len(),
+                "there is no counterexample {number}: the run has {}",
+                all.len()
+            );
+            filter.counterexample = Some(all[number.get() - 1].clone());
+        }
+        (filter.from, filter.to, filter.all_operations) =
+            (self.from, self.to, self.operations || self.trace);
+        (filter.nodes, filter.key) = (self.node.clone(), self.key.clone());
+        Ok(filter)
+    }
+}

@@ -1,0 +1,64 @@
+//! Replays a crash state: starts the program on copies of its files.
+
+use checker::{Finding, Reason};
+use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
+use store_cli::Failure;
+
+use crate::options::crash_sandbox::{enter_sandbox, failure};
+use crate::options::reproduction::{Reproduction, parse_saved};
+use crate::output::console::{print_error, print_text, style};
+use crate::trials::executor::Executor;
+
+/// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
+const NOT_STARTED: [&str; 6] = [
+    "exit status: 126",
+    "exit status: 127",
+    "with code 126",
+    "with code 127",
+    "sh: 0: cannot open",
+    "python3: can't open file",
+];
+
+/// Starts the program on copies of the state, until it fails or has passed so many `times`.
+pub(crate) fn check_state(
+    reproduction: &Reproduction,
+    state: &SavedState,
+    times: u16,
+) -> Result<Finding, Failure> {
+    let entered = reproduction.enter()?;
+    if entered.is_none() {
+        print_error("note: the state was moved, so its commands run in the current directory");
+    }
+    let plan = match &state.subject {
+        SubjectSpec::Server(plan) => Some(parse_saved(plan)?),
+        SubjectSpec::Commands(..) => None,
+    };
+    enter_sandbox(plan.as_ref())?;
+    let executor = Executor::new(None, None, "").map_err(Failure::harness)?;
+    let cause = SavedCause::read(&reproduction.path);
+    for _ in 0..times {
+        let Some(mut symptom) = state.check(&reproduction.path, &executor).map_err(failure)? else {
+            continue;
+        };
+        print_text(
+            format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim(),
+        )?;
+        if symptom.kind != SymptomKind::Detected {
+            compare(&mut symptom, &cause)?;
+            return Ok(cause.finding(&Some(symptom)));
+        }
+    }
+    Ok(cause.finding(&None))
+}
+
+/// Points out a failure other than the saved one. A program that this machine lacks is no violation.
+fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
+    if cause.has_symptom(symptom) {
+        return Ok(());
+    }
+    let saved = cause.symptom().summary;
+    if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
+        symptom.kind = crash::SymptomKind::Undecided(Reason::UnreliableCheck);
+    }
+    print_text(style().wrap("Before  ", &saved).trim_end())
+}

@@ -1,0 +1,67 @@
+//! `schism replay --exact`: replays a recording in a virtual machine, and checks its history.
+
+use std::path::Path;
+
+use clap::Args;
+use results::{Bundle, RunDirectory, shell_word};
+use store_cli::Failure;
+use vm::Recording;
+
+use crate::options::check::CheckerOptions;
+use crate::options::input::read_plan;
+use crate::options::single_run::{check_run, create_directory};
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::Reporter;
+use crate::output::terminal::{Terminal, print_header};
+use crate::trials;
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Exact replay")]
+pub(super) struct ExactArguments {
+    /// Replay a recording, and verify its history and logs
+    #[arg(long, conflicts_with_all = ["record", "times", "seeds", "time_limit", "pcap", "network_mode"])]
+    pub(super) exact: bool,
+    /// Stop before an operation, and wait for gdb
+    #[arg(long, requires = "exact")]
+    gdb: bool,
+    /// Its line in the history [default: the counterexample's last]
+    #[arg(long, value_name = "LINE", requires = "gdb")]
+    at: Option<usize>,
+    /// The node to debug [default: the operation's]
+    #[arg(long, requires = "gdb")]
+    node: Option<String>,
+}
+
+/// Replays the recording of `original` into a new directory below `runs`.
+pub(super) fn replay_exactly(
+    original: &Path,
+    runs: &Path,
+    arguments: &ExactArguments,
+    checkers: CheckerOptions,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let recording = Recording::open(original).map_err(Failure::usage)?;
+    recording.check_qemu().map_err(Failure::usage)?;
+    let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
+    let stop = stop.transpose().map_err(Failure::usage)?;
+    // The recorded plan may name a template by a path of the sender's machine. That of a bundle does not.
+    let run = RunDirectory::open(original).map_err(Failure::usage)?;
+    let plan = match read_plan(recording.plan().map_err(Failure::usage)?) {
+        Err(_) if Bundle::root_of(&run).is_some() => read_plan(&Bundle::plan_of(&run)),
+        plan => plan,
+    }?;
+    // The link `latest` of the suite keeps naming the recording.
+    let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
+    let source = shell_word(recording.run());
+    let repeat = format!(
+        "{} replay --exact {source}{}{}",
+        command_name(),
+        runs_option(runs),
+        checkers.words()
+    );
+    print_header(&plan, &directory, &repeat);
+    let ending = trials::recording::replay(&recording, &directory, stop, &Terminal);
+    let code = check_run(&plan, &directory, &ending, &repeat, checkers, None);
+    reporter.add_run(directory.path(), &original.to_string_lossy());
+    code
+}

@@ -1,0 +1,299 @@
+//! `schism replay`: runs a plan again, or counts in how many of its runs each anomaly appears.
+
+mod crash_state;
+mod exact;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use checker::{Signature, Verdict};
+use clap::Args;
+use results::{RunDirectory, shell_word};
+use store_cli::Failure;
+
+use self::crash_state::check_state;
+use self::exact::{ExactArguments, replay_exactly};
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::check::CheckerOptions;
+use crate::options::execution::{ExecutorOptions, conclude};
+use crate::options::preflight;
+use crate::options::reproduction::{Reproduction, ReproductionKind, UnpackLocation, missing_state};
+use crate::options::single_run::{create_directory, execute};
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::plan::Plan;
+use crate::trials::luck::{BugRate, Passes};
+use crate::trials::{self, Outcome, Seeds};
+
+/// Arguments of `schism replay`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Other seeds keep the faults of the plan, and generate different operations.\n\
+                  A plan has no variables. To try another setting, edit a copy of it."
+)]
+#[command(mut_arg("jobs", |it| it.default_value("2")))]
+pub(crate) struct ReplayArguments {
+    /// Run directory, crash state, bundle, or a plan such as plan.yaml
+    plan: PathBuf,
+    /// Directory for the new runs
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    runs: PathBuf,
+    /// Capture the traffic of each node, in pcap/ of the run directory
+    #[arg(long)]
+    pcap: bool,
+    /// Run in QEMU, and keep a recording for --exact
+    #[arg(long)]
+    record: bool,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    /// Runs of each seed; with more than one, count how often each anomaly recurs
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    times: u16,
+    /// How often the bug has shown before, such as 1/14; says what valid runs prove
+    #[arg(long, value_name = "SHOWN/RUNS")]
+    rate: Option<BugRate>,
+    /// For an executor's runs: run in the plan's own directory, and show this command in the reports
+    #[arg(long, hide = true, value_name = "COMMAND")]
+    repeat: Option<String>,
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    #[command(flatten)]
+    checkers: CheckerOptions,
+    #[command(flatten)]
+    exact: ExactArguments,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
+}
+
+pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
+    let origin =
+        if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
+    arguments.result.report_with_runs(
+        "replay",
+        &arguments.runs,
+        arguments.snapshot.with_comparison(origin, |reporter| {
+            let reproduction =
+                Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
+            replay_reproduction(&reproduction, arguments, reporter)
+        }),
+    )
+}
+
+/// Replays `reproduction` in the way that its kind and the options ask for.
+fn replay_reproduction(
+    reproduction: &Reproduction,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    match &reproduction.kind {
+        ReproductionKind::CrashState(None) => Err(missing_state()),
+        ReproductionKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
+            Err(Failure::usage(anyhow!("--record and --exact need a run, not a crash state")))
+        }
+        ReproductionKind::CrashState(Some(state)) => {
+            let finding = check_state(reproduction, state, arguments.times)?;
+            print_text(&format!("Verdict {}", finding.verdict()))?;
+            reproduction.add_case(&[finding], reporter).map(exit_code)
+        }
+        ReproductionKind::Plan | ReproductionKind::Recording if arguments.exact.exact => {
+            let runs = reproduction.resolve(&arguments.runs)?;
+            let _entered = reproduction.enter()?;
+            replay_exactly(
+                &reproduction.path,
+                &runs,
+                &arguments.exact,
+                arguments.checkers,
+                reporter,
+            )
+        }
+        ReproductionKind::Recording => {
+            print_error("note: this runs the plan again; --exact replays the recording");
+            replay_plan(reproduction, arguments, reporter)
+        }
+        ReproductionKind::Plan => replay_plan(reproduction, arguments, reporter),
+    }
+}
+
+/// Runs the plan of `reproduction` again.
+fn replay_plan(
+    reproduction: &Reproduction,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let ReplayArguments {
+        plan: source,
+        network_mode,
+        times,
+        execution,
+        checkers,
+        repeat,
+        pcap,
+        record,
+        ..
+    } = arguments;
+    let runs = &reproduction.resolve(&arguments.runs)?;
+    let _entered = reproduction.enter()?;
+    let mut plan = reproduction.plan()?;
+    if let Some(note) = plan.replay_note.take() {
+        print_error(&format!("note: {note}"));
+    }
+    plan.suite.pcap |= pcap;
+    preflight::check(&plan.suite, *network_mode)?;
+    if *record {
+        preflight::check_recordable(&plan.suite)?;
+    }
+    if *times > 1
+        || arguments.rate.is_some()
+        || execution.seeds.is_some()
+        || execution.time_limit.is_some()
+    {
+        let before = trials::kinds(&reproduction.saved_findings());
+        return replay_many(&plan, &before, runs, arguments, reporter);
+    }
+    let (directory, runs) = match repeat {
+        Some(_) => (unused_directory(&reproduction.plan_file())?, String::new()),
+        None => (create_directory(&plan, runs, reporter)?, runs_option(runs)),
+    };
+    let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
+        let command = reproduction.replay_command();
+        let record = if *record { " --record" } else { "" };
+        format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.words())
+    });
+    let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
+    reporter.add_run(directory.path(), &source.to_string_lossy());
+    result
+}
+
+/// Opens the directory of the file `plan`, unless a run has used it.
+fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
+    let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
+    if !trials::executor::is_child() || directory.history().exists() {
+        return Err(Failure::usage(anyhow!("--repeat is internal; use --times to repeat a plan")));
+    }
+    Ok(directory)
+}
+
+/// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
+fn replay_many(
+    plan: &Plan,
+    before: &[Signature],
+    runs: &Path,
+    arguments: &ReplayArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let mut executor =
+        arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
+    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
+    let runs = reporter.home(&runs.join("replays"))?;
+    let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
+    let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
+    let (mut outcomes, all) = (Vec::new(), tasks.size_hint().0);
+    let work = |&(index, (_, seed)): &(usize, (u16, u64))| {
+        executor.run_plan(&Plan { seed, ..plan.clone() }, &runs.join((index + 1).to_string()))
+    };
+    let result = executor.for_each(tasks, work, |_, outcome| {
+        if arguments.record && outcome.verdict == Verdict::Invalid {
+            print_text(&format!(
+                "Recorded a failure: {} replay --exact {}",
+                command_name(),
+                shell_word(&outcome.directory)
+            ))
+            .map_err(|it| it.error)?;
+        }
+        reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
+        outcomes.push(outcome);
+        if outcomes.len() < all {
+            print_error(&format!("{} of {all} runs done", outcomes.len()));
+        }
+        Ok(())
+    });
+    reporter.collect(&[], None, result.is_err());
+    if !outcomes.is_empty() {
+        if result.is_err() {
+            print_text(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
+        }
+        print_text(&format_counts(&outcomes, before))?;
+        reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
+        let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
+        if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
+            print_text(
+                style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end(),
+            )?;
+        }
+        print_text(&format!("\nThe runs are in {}", runs.display()))?;
+    }
+    match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
+        // A violation counts, whatever the other runs would have shown.
+        Verdict::Invalid => Ok(exit_code(Verdict::Invalid)),
+        verdict => conclude(verdict, result),
+    }
+}
+
+/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
+/// which the original run found, are listed even if none of these runs shows them.
+fn format_counts(outcomes: &[Outcome], before: &[Signature]) -> String {
+    let times = outcomes.len();
+    let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
+        (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
+    });
+    let verdicts = verdicts.iter().filter(|(_, count)| *count > 0);
+    let verdicts: Vec<String> =
+        verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
+    let mut counts: BTreeMap<Signature, usize> =
+        before.iter().map(|kind| (kind.clone(), 0)).collect();
+    for kind in outcomes.iter().flat_map(|outcome| trials::kinds(&outcome.findings)) {
+        *counts.entry(kind).or_default() += 1;
+    }
+    let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];
+    lines.extend(counts.iter().map(|(kind, count)| {
+        let known = match (before.contains(kind), count) {
+            (false, _) => "",
+            (true, 0) => ", unlike the original run",
+            (true, _) => ", as in the original run",
+        };
+        format!("  {count} of {times}  {kind}{known}")
+    }));
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use checker::{Anomaly, Finding};
+
+    use super::*;
+
+    #[test]
+    fn each_anomaly_is_counted_once_a_run_and_those_that_never_came_back_are_named() {
+        let anomaly = |name: &str| Anomaly::named(name, None, Vec::new(), String::new());
+        let outcome = |names: &[&str]| {
+            let anomalies = names.iter().map(|name| anomaly(name)).collect();
+            let finding = Finding::new("linearizability", "").with_anomalies(anomalies);
+            Outcome {
+                verdict: finding.verdict(),
+                findings: vec![finding],
+                symptoms: Vec::new(),
+                operations: 0,
+                known: None,
+                took: Duration::ZERO,
+                directory: "run".into(),
+            }
+        };
+        let kind = |name: &str| Signature::new("linearizability", name);
+        let outcomes =
+            [outcome(&["stale read", "stale read"]), outcome(&[]), outcome(&["stale read"])];
+        insta::assert_snapshot!(format_counts(&outcomes, &[kind("stale read"), kind("lost write")]), @r"
+        3 runs: 2 invalid, 1 valid
+          0 of 3  lost write (linearizability), unlike the original run
+          2 of 3  stale read (linearizability), as in the original run
+        ");
+    }
+}

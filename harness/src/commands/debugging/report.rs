@@ -1,0 +1,122 @@
+//! `schism report`: checks a finished run or a crash state again, and rewrites its reports.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, anyhow};
+use checker::{Finding, Verdict};
+use clap::Args;
+use results::batch::Status;
+use results::printable::one_line;
+use store_cli::Failure;
+
+use crate::options::check::CheckerOptions;
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::output::console::{hold_text, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::default_runs;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::output::terminal::print_verdict;
+use crate::run::judge;
+use crate::run::pipeline::write_reports;
+
+/// Arguments of `schism report`
+#[derive(Debug, Args)]
+#[command(after_help = "A saved violation is kept, even if this check does not find it again.")]
+pub(crate) struct ReportArguments {
+    /// Run directory, crash state or bundle
+    directory: PathBuf,
+    /// Execute the checker commands that the run's plan names; only for a run directory that you trust
+    #[arg(long)]
+    run_checkers: bool,
+    #[command(flatten)]
+    checkers: CheckerOptions,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
+}
+
+pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
+    arguments.result.report(
+        "report",
+        arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
+            if arguments.snapshot.is_given() {
+                hold_text();
+            }
+            let reproduction =
+                Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+            // The new reports must mask what the old ones did.
+            let screen = reproduction.screen()?;
+            let verdict = match reproduction.findings_without_history() {
+                Some(findings) => report_findings(&reproduction, &findings, reporter),
+                None => report_history(&reproduction, &screen, arguments, reporter),
+            };
+            verdict.map(exit_code)
+        }),
+    )
+}
+
+fn report_history(
+    reproduction: &Reproduction,
+    screen: &results::artifact::Screen,
+    arguments: &ReportArguments,
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
+    let directory = reproduction.directory()?;
+    if let Some(name) = screen.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
+        return Err(Failure::usage(anyhow!(
+            "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
+             which leaves the reports as they are"
+        )));
+    }
+    let plan = reproduction.recorded_plan()?;
+    if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
+    {
+        let command = one_line(&command.to_string(), 2_000);
+        return Err(Failure::usage(anyhow!(
+            "this run is checked by the command {command}; add --run-checkers if you trust it"
+        )));
+    }
+    let source = arguments.directory.to_string_lossy();
+    let mut info = results::load_info(&directory)
+        .with_context(|| {
+            format!("this run never completed; `schism check {source}` checks what it recorded")
+        })
+        .map_err(Failure::usage)?;
+    if reproduction.is_bundled() {
+        info.repeat = reproduction.replay_command();
+    }
+    let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
+    let budget = arguments.checkers.start();
+    let mut findings =
+        reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
+    reproduction.keep_violations(&mut findings);
+    let summary =
+        write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
+    print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
+    // The user's command under `up` may be the only result.
+    Ok(match reporter.add_run(directory.path(), &source) {
+        Some(Status::Passed) => Verdict::Valid,
+        Some(Status::Invalid) => Verdict::Invalid,
+        _ => summary.verdict,
+    })
+}
+
+/// Writes the JUnit file. The other reports need a history.
+fn report_findings(
+    reproduction: &Reproduction,
+    findings: &[Finding],
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
+    let (suite, _) = reproduction.suite_and_seed()?;
+    let path = reproduction.directory()?.junit();
+    let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
+    results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
+    print_text(&format!(
+        "{}\nReport  {}",
+        results::findings_text(findings, &[], style()),
+        path.display()
+    ))?;
+    reproduction.add_case(findings, reporter)
+}

@@ -1,0 +1,62 @@
+//! `schism serve`: shows the runs below a directory in a browser on this machine.
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use clap::Args;
+use store_cli::Failure;
+use tokio::net::TcpListener;
+
+use crate::cluster::tasks::{block_on, spawn};
+use crate::output::console::{print_error, print_text};
+use crate::output::invocation::default_runs;
+use crate::run::progress::signals::{Interrupted, interrupted};
+use crate::trials::site::{self, DocumentRoot, Site};
+
+const EXAMPLES: &str = "\
+Examples:
+  schism serve                          all runs below ./runs
+  schism serve artifacts --port 0       on any free port
+  ssh -L 8080:127.0.0.1:8080 HOST       reach it from another machine";
+
+/// Arguments of `schism serve`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ServeArguments {
+    /// Directory with runs, at any depth
+    #[arg(value_name = "DIR", default_value_os_t = default_runs())]
+    directory: PathBuf,
+    /// Port on 127.0.0.1; 0 chooses a free one
+    #[arg(long, default_value_t = 8080)]
+    port: u16,
+}
+
+/// Serves the directory until SIGINT or SIGTERM.
+pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
+    let root = DocumentRoot::open(&arguments.directory).map_err(Failure::usage)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(Failure::harness)?;
+    let result = block_on(&runtime, listen(Site::new(root), arguments));
+    // A page of a long history may still be rendering, and is no longer needed.
+    runtime.shutdown_background();
+    result
+}
+
+async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
+    let ServeArguments { directory, port } = arguments;
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).await;
+    let advice =
+        || format!("failed to listen on 127.0.0.1:{port} (choose another one with --port)");
+    let listener = listener.with_context(advice).map_err(Failure::usage)?;
+    let address = listener.local_addr().map_err(Failure::harness)?;
+    print_text(&format!(
+        "The runs in {} are at http://{address}/ until Ctrl-C.",
+        directory.display()
+    ))?;
+    spawn(site::serve(listener, site, print_error));
+    match interrupted().await {
+        signal if signal.is::<Interrupted>() => Ok(0),
+        error => Err(Failure::harness(error)),
+    }
+}

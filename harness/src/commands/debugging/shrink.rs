@@ -1,0 +1,117 @@
+//! `schism shrink`: reduces the plan of an invalid run to the least that still shows the anomaly.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use checker::Verdict;
+use clap::Args;
+use results::batch::Run;
+use results::{Bundle, shell_word};
+use store_cli::{Failure, OutputGuard};
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::ExecutorOptions;
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::output::console::{print_error, print_text};
+use crate::output::invocation::{command_name, default_runs};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::words::duration_or_seconds;
+use crate::trials;
+use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
+
+const AFTER_HELP: &str = "\
+The whole plan is replayed first, and no plan is saved unless it has failed.
+
+Each candidate is run several times, and must show the same anomaly in most of these runs. The
+result is a plan without random choices. Use it as a regression test: `schism replay` exits with 1
+until the bug is fixed, and then with 0, or with 2 if the server now refuses its reads or writes.";
+
+/// Arguments of `schism shrink`
+#[derive(Debug, Args)]
+#[command(after_help = AFTER_HELP)]
+pub(crate) struct ShrinkArguments {
+    /// Directory or bundle of an invalid run
+    directory: PathBuf,
+    /// Keep an anomaly of this checker; if omitted, of the one that the suite expects, or the first found
+    #[arg(long, value_name = "NAME")]
+    checker: Option<String>,
+    /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
+    #[arg(long, value_name = "DURATION", value_parser = parse_budget)]
+    time_limit: Option<Duration>,
+    /// Runs of each candidate; more than half must show the anomaly
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    times: u8,
+    /// File for the resulting plan, saved whenever a smaller one is found; if omitted, `smallest.yaml` in the run directory
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
+fn parse_budget(text: &str) -> Result<Duration, String> {
+    const BUDGET_MAX: Duration = Duration::from_hours(7 * 24);
+    let budget = duration_or_seconds(text)?;
+    if budget > BUDGET_MAX { Err("at most a week, 604800s".to_owned()) } else { Ok(budget) }
+}
+
+/// Shrinks the plan of a run, and writes the result.
+pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
+    arguments.result.report("shrink", |reporter| search(arguments, reporter))
+}
+
+fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let reproduction =
+        Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+    reproduction.require_shrinkable()?;
+    let directory = reproduction.directory()?;
+    let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
+    let out = reproduction.resolve(&out)?;
+    if arguments.out.is_some() {
+        let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
+        let is_result = || trials::shrink::is_result(&out);
+        guard
+            .allow_only("--out", &out, "an earlier result of shrink", is_result)
+            .map_err(Failure::usage)?;
+    }
+    let _entered = reproduction.enter()?;
+    let plan = reproduction.plan()?;
+    let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
+    let begun = Instant::now();
+    let how = Shrink {
+        tries: arguments.times.into(),
+        was_replayed: false,
+        deadline: begun + arguments.time_limit.unwrap_or(default_limit),
+        scratch: trials::home(&out.with_file_name("shrinking")),
+        out: out.clone(),
+        executor: ExecutorOptions::default().executor(arguments.network_mode)?,
+    };
+    let wanted = Wanted { checker: arguments.checker.as_deref(), signature: None };
+    let smallest = how.carry_out(plan, &directory, wanted, &print_error);
+    let Smallest { plan, kind, rate } = smallest.map_err(|error| {
+        if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
+    })?;
+    let size = told(&plan);
+    let faults = faults_of(&plan);
+    print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", begun.elapsed()))?;
+    print_text(&format!("Fails   in {rate}"))?;
+    print_text(&format!("Plan    {}", out.display()))?;
+    let repeat =
+        format!("{} replay {}{}", command_name(), shell_word(&out), arguments.network_mode.words());
+    print_text(&format!("Repeat  {repeat}"))?;
+    if let Some(bundle) = reproduction.working_directory() {
+        print_text(&format!("        in {}", bundle.display()))?;
+    }
+    if arguments.result.results.is_some() {
+        let copy = reporter.home(&default_runs())?.join("smallest.yaml");
+        trials::write_yaml(&plan, &copy).map_err(Failure::harness)?;
+    }
+    // The case is the search, which has succeeded.
+    let case =
+        reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::of(false, &[]));
+    reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
+    Ok(0)
+}

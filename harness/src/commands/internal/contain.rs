@@ -1,0 +1,34 @@
+//! `schism contain`: starts a server in a sandbox of its own, for a run that is in one already.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use anyhow::anyhow;
+use clap::Args;
+use sandbox::isolation::{RUN_VARIABLE, container};
+use store_cli::Failure;
+
+/// Arguments of `schism contain`
+#[derive(Debug, Args)]
+pub(crate) struct ContainArguments {
+    /// Directory for files of the sandbox
+    home: PathBuf,
+    /// The network is the node's own, so that its settings may be changed
+    #[arg(long)]
+    own_network: bool,
+    /// The server: a program with its arguments
+    #[arg(required = true, last = true)]
+    words: Vec<OsString>,
+}
+
+/// Runs the subcommand. Returns only after an error.
+pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
+    if std::env::var_os(RUN_VARIABLE).is_none() {
+        return Err(Failure::usage(anyhow!(
+            "this command is internal: runs use it to start servers"
+        )));
+    }
+    container::run(&arguments.home, arguments.own_network, &arguments.words)
+        .map_err(Failure::harness)?;
+    Ok(0)
+}

@@ -1,0 +1,30 @@
+//! `schism exec`: runs a command in the network of a running cluster.
+
+use std::ffi::OsString;
+
+use clap::Args;
+use store_cli::Failure;
+
+use super::attach::{command_or_shell, run_attached};
+use super::client::ClusterOption;
+use crate::run::nemesis::control::Request;
+
+/// Arguments of `schism exec`
+#[derive(Debug, Args)]
+#[command(after_help = "The exit code is the command's. It is killed when the cluster stops.\n\n\
+    Example:\n  schism exec -- redis-cli -h n3")]
+pub(crate) struct ExecArguments {
+    #[command(flatten)]
+    cluster: ClusterOption,
+    /// The program and its arguments; default: your shell
+    #[arg(trailing_var_arg = true)]
+    command: Vec<OsString>,
+}
+
+pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
+    let client = arguments.cluster.find().map_err(Failure::usage)?;
+    let connection = client.send(&Request::Attach)?;
+    let attachment = client.receive_attachment(&connection)?;
+    let mut command = command_or_shell(&arguments.command);
+    run_attached(&mut command, &client, &attachment, &connection).map(|it| it.code)
+}

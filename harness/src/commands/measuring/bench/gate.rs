@@ -1,0 +1,228 @@
+//! `schism bench --rounds`: repeats a benchmark, and compares it with a baseline.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, ensure};
+use checker::{Ruling, Undecided};
+use clap::Args;
+use clap::parser::ValueSource;
+use itertools::Itertools as _;
+use results::batch::Run;
+use results::bench::{Gate, Step};
+use results::{RunInfo, Style};
+use store_cli::Failure;
+
+use super::{
+    BenchArguments, NO_THRESHOLDS, PreparedBenchmark, case, describe_machine, interruption,
+};
+use crate::options::execution::ExecutorOptions;
+use crate::options::waive::refuse_known_gaps;
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::bench::{Benchmark, Pace};
+use crate::trials::Seeds;
+use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
+use crate::trials::compare::{Conditions, FEWEST_RUNS, Round, Turns, conditions, read_rounds};
+use crate::trials::subject::{Document, Subject};
+
+const DEFAULT_ROUNDS: u64 = 5;
+/// The arguments that each round gets in another way.
+const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "network_mode"];
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Regression gate")]
+pub(super) struct GateArguments {
+    /// Repeat the benchmark so many times, each on a new cluster [default with --baseline: 5]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(FEWEST_RUNS as u64..=ROUNDS_MAX as u64))]
+    rounds: Option<u64>,
+    /// Compare with the directory of an earlier --rounds that passed, or with another build of the server, which alternates with this one
+    #[arg(long, value_name = "PATH")]
+    baseline: Option<PathBuf>,
+    /// How much worse a metric may be, such as p99=20%,throughput=5%. A percentage alone applies to p50 and p99, or to
+    /// the throughput of a closed loop [default: 10%]
+    #[arg(long, value_delimiter = ',', requires = "baseline")]
+    tolerance: Vec<Tolerance>,
+    /// The build to measure, in place of the target's `program`
+    #[arg(long, value_name = "PATH", conflicts_with = "address")]
+    candidate: Option<PathBuf>,
+}
+
+impl GateArguments {
+    pub(super) fn is_given(&self) -> bool {
+        self.rounds.is_some() || self.baseline.is_some() || self.candidate.is_some()
+    }
+
+    fn check(&self, benchmark: &Benchmark, is_external: bool) -> Result<()> {
+        ensure!(
+            !benchmark.rates.contains(&Pace::Ramp),
+            "rounds need the same steps each time: give --rates, such as 1000 or closed-loop, instead of a ramp"
+        );
+        ensure!(
+            benchmark.has_periods() || !self.tolerance.iter().any(Tolerance::needs_periods),
+            "--tolerance: periods need faults or a spike"
+        );
+        for path in [&self.baseline, &self.candidate].into_iter().flatten() {
+            // The builds of servers on hosts are paths there.
+            let may_be_remote = !benchmark.suite.cluster.hosts.is_empty();
+            ensure!(path.exists() || may_be_remote, "{} does not exist", path.display());
+        }
+        ensure!(
+            !is_external || self.baseline.as_ref().is_none_or(|it| it.is_dir()),
+            "with --address, the baseline must be a stored result"
+        );
+        Ok(())
+    }
+
+    fn tolerances(&self) -> &[Tolerance] {
+        if self.tolerance.is_empty() { &[Tolerance::DEFAULT] } else { &self.tolerance }
+    }
+
+    /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
+    fn known_gaps(&self, benchmark: &Benchmark, stored: &[Round]) -> Vec<Undecided> {
+        let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
+        let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
+            .with_rates(rates);
+        let mut gaps = conditions::gaps(&Round::gated(stored), &[planned], false);
+        let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
+        gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
+        gaps
+    }
+}
+
+/// Runs all rounds, writes the reports, and prints the result.
+pub(super) fn run(
+    arguments: &BenchArguments,
+    prepared: PreparedBenchmark,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let (options, benchmark) = (&arguments.gate, &prepared.benchmark);
+    options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
+    let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
+    let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
+    refuse_known_gaps(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
+    let home = reporter.home(&arguments.runs.join(&prepared.info.suite))?;
+    let turns = turns(arguments, &prepared, !stored.is_empty(), home.clone())?;
+    // Otherwise the rounds of an interrupted gate would look like a baseline that has passed.
+    let info = RunInfo { interrupted: true, ..prepared.info.clone() };
+    let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
+    unfinished.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
+    unfinished.save(&home).map_err(Failure::harness)?;
+    execute(&turns, &prepared.info.suite).map_err(Failure::harness)?;
+    let [before, after] = turns.sides();
+    let baseline = if turns.before.is_some() {
+        read_rounds(&before).map_err(Failure::harness)?
+    } else {
+        stored
+    };
+    let candidate = read_rounds(&after).map_err(Failure::harness)?;
+    let rounds =
+        Rounds { baseline: &baseline, candidate: &candidate, are_pairs: turns.before.is_some() };
+    let info = measured_info(prepared.info, &candidate[0].bench.run, options);
+    let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
+    gate.baseline = unfinished.baseline;
+    gate.ruling.not_checked.retain(|it| options.baseline.is_none() || it != NO_THRESHOLDS);
+    let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
+    let [old, new] =
+        [baseline, candidate].map(|side| side.into_iter().map(|it| it.directory).collect_vec());
+    gate.write(&home, &steps, [&old, &new]).map_err(Failure::harness)?;
+    let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
+    reporter.add(Run { directory: Some(home.clone()), ..case });
+    print_text(&format!(
+        "\n{}\nReport  {}",
+        gate.text(style()),
+        home.join("report.html").display()
+    ))?;
+    Ok(exit_code(gate.ruling.verdict()))
+}
+
+fn execute(turns: &Turns, suite: &str) -> Result<()> {
+    let (mut completed, count) = (0, turns.seeds.count());
+    print_error(&format!("bench   {suite}: {count} rounds in {}", turns.runs.display()));
+    turns.execute(|| {
+        completed += 1;
+        print_error(&format!("round {completed} of {count} done"));
+    })
+}
+
+/// Describes the servers that a new `round` has run, because `--candidate` replaces those of the file.
+fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> RunInfo {
+    let mut configuration = round.configuration.clone();
+    configuration.extend(
+        options.candidate.iter().map(|it| ("candidate".to_owned(), it.display().to_string())),
+    );
+    RunInfo { network_mode: round.network_mode.clone(), configuration, ..planned }
+}
+
+/// Reads the rounds of an earlier result, without those of its own baseline.
+fn read_stored(path: &Path) -> Result<Vec<Round>> {
+    let rounds = read_rounds(path)?;
+    ensure!(
+        rounds.len() >= FEWEST_RUNS,
+        "a stored baseline needs at least {FEWEST_RUNS} finished rounds, and {} has {}: make one with --rounds",
+        path.display(),
+        rounds.len()
+    );
+    Ok(rounds)
+}
+
+fn turns(
+    arguments: &BenchArguments,
+    prepared: &PreparedBenchmark,
+    has_stored: bool,
+    home: PathBuf,
+) -> Result<Turns, Failure> {
+    let options = &arguments.gate;
+    let file = serde_yaml::from_str(&prepared.text).map_err(Failure::usage)?;
+    let document = Document::Benchmark(prepared.benchmark.suite.clone(), file);
+    let subject = Subject::new(&arguments.suite, document)
+        .with_options(forwarded_options().map_err(Failure::harness)?);
+    let with_build =
+        |build: &PathBuf, copy| subject.with_build(build, home.join(copy)).map_err(Failure::usage);
+    let before =
+        options.baseline.as_ref().filter(|_| !has_stored).map(|it| with_build(it, "before.yaml"));
+    let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
+    let mut executor = ExecutorOptions::default().executor(arguments.network_mode)?;
+    executor.jobs = Some(1);
+    Ok(Turns {
+        before: before.transpose()?,
+        after: after.transpose()?.unwrap_or_else(|| subject.clone()),
+        seeds: Seeds::counted(prepared.info.seed, options.rounds.unwrap_or(DEFAULT_ROUNDS)),
+        executor,
+        runs: home,
+    })
+}
+
+/// Returns the options on this command line that describe the load and the servers.
+fn forwarded_options() -> Result<Vec<OsString>> {
+    let bench = BenchArguments::augment_args(clap::Command::new("bench"));
+    let command = clap::Command::new("schism").subcommand(bench);
+    let matches = command.clone().try_get_matches()?;
+    let (bench, matches) = command
+        .find_subcommand("bench")
+        .zip(matches.subcommand_matches("bench"))
+        .context("the command is not `bench`")?;
+    let own = ResultOptions::augment_args(GateArguments::augment_args(clap::Command::new("own")));
+    let mut words = Vec::new();
+    for argument in bench.get_arguments() {
+        let id = argument.get_id().as_str();
+        let is_own = NOT_FORWARDED.contains(&id) || own.get_arguments().any(|it| it.get_id() == id);
+        let is_given = !is_own && matches.value_source(id) == Some(ValueSource::CommandLine);
+        let name = argument
+            .get_long()
+            .map(|it| format!("--{it}"))
+            .or(argument.get_short().map(|it| format!("-{it}")));
+        let Some(name) = name.filter(|_| is_given) else { continue };
+        if !argument.get_action().takes_values() {
+            words.push(name.into());
+            continue;
+        }
+        for value in matches.get_raw(id).into_iter().flatten() {
+            let mut word = OsString::from(format!("{name}="));
+            word.push(value);
+            words.push(word);
+        }
+    }
+    Ok(words)
+}

@@ -1,0 +1,292 @@
+//! `schism bench`: measures latencies and throughput of a cluster, and compares them with thresholds.
+
+mod gate;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
+
+use anyhow::{Result, ensure};
+use checker::{Gap, Reason, Ruling, WaiverSyntax};
+use clap::Args;
+use itertools::Itertools as _;
+use procfs::Current as _;
+use results::batch::Run;
+use results::bench::{Bench, Check, Recording, Step};
+use results::{RunInfo, Style};
+use store_cli::{AccessArguments, Address, Failure};
+use workloads::bench::BenchProtocol;
+
+use self::gate::GateArguments;
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::input::{seed, suite_text};
+use crate::options::preflight;
+use crate::options::waive::{WaiveOption, refuse_known_gaps};
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::terminal::Terminal;
+use crate::plan::Plan;
+use crate::plan::bench::{Benchmark, Options, Threshold};
+use crate::plan::seed::Seed;
+use crate::run::bench::{Conclusion, Servers, Session};
+use crate::run::pipeline::{SealOnDrop, setup, until_signal};
+
+const EXAMPLES: &str = "\
+Operations are scheduled at the target rate whether or not earlier ones have ended, and latencies
+count from the scheduled time, which avoids coordinated omission. No history is checked: `schism run`
+does that.
+
+Examples:
+  schism bench                                     the bundled store, up to saturation
+  schism bench --policy siblings -n 3 -r 1 -w 2    with other quorums, and vector clocks
+  schism bench etcd --no-faults --mix b --rates 1000,2000 --thresholds p99=20ms
+  schism bench redis --address 127.0.0.1:6379 --rates closed-loop --pipeline 16
+  schism bench etcd --faults --rates 500 --timeout 10s --thresholds recovery=5s
+  schism bench --rates 1000 --spike 50000          whether it recovers from overload
+  schism bench mine.yaml --baseline old/server --tolerance p99=10%
+  schism suites bench > mine.yaml                  a file to edit, for `schism bench mine.yaml`
+
+Exit codes: 0 every threshold and tolerance was met, 1 one was missed or a node crashed, 2 the
+measurement has a gap that is not waived, 254 wrong usage or settings that cannot pass, 255 the
+harness failed or was interrupted.";
+
+const NO_THRESHOLDS: &str = "latency and throughput, without --thresholds";
+
+/// Arguments of `schism bench`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct BenchArguments {
+    /// Benchmark file, or any suite for its cluster, such as redis, etcd or postgres
+    #[arg(default_value = "bench")]
+    suite: String,
+    /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "network_mode")]
+    address: Vec<Address>,
+    /// Do not write the records first, because an earlier benchmark left them on the servers at --address
+    #[arg(long, requires = "address", conflicts_with = "network_mode")]
+    skip_load: bool,
+    #[command(flatten)]
+    access: AccessArguments,
+    /// Random seed; generated if omitted
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Directory for results; each benchmark gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs/bench", conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    options: Options,
+    #[command(flatten)]
+    gate: GateArguments,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
+}
+
+/// Runs a benchmark, writes its reports, and prints the result.
+pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
+    arguments.result.report("bench", |reporter| {
+        let run = if arguments.gate.is_given() { gate::run } else { measure };
+        run(arguments, prepare(arguments)?, reporter)
+    })
+}
+
+/// A valid benchmark that is about to run.
+struct PreparedBenchmark {
+    /// Its file.
+    text: String,
+    benchmark: Benchmark,
+    plan: Plan,
+    info: RunInfo,
+    /// The servers at `--address`.
+    addresses: Vec<SocketAddr>,
+}
+
+fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
+    let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
+    let mut options = arguments.options.clone();
+    options.is_external = !arguments.address.is_empty();
+    options.is_gate = arguments.gate.is_given();
+    let mut benchmark =
+        Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
+    benchmark.suite.waive.extend_from_slice(&arguments.waive.waivers);
+    let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
+    refuse_known_gaps(benchmark.lack_of_samples(percentiles), &benchmark.suite.waive)?;
+    let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
+    let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
+    preflight::check(&plan.suite, arguments.network_mode)?;
+    warn_about_measurements();
+    Ok(PreparedBenchmark {
+        info: info(arguments, &benchmark, &plan),
+        text,
+        benchmark,
+        plan,
+        addresses,
+    })
+}
+
+fn measure(
+    arguments: &BenchArguments,
+    prepared: PreparedBenchmark,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let PreparedBenchmark { benchmark, plan, mut info, addresses, .. } = prepared;
+    let origin = tokio::time::Instant::now();
+    let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
+    print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
+    let _seal = SealOnDrop(directory.path(), &Terminal);
+    let scope = scope(&benchmark);
+    let avoids_replicas =
+        benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
+    let (steps, measured) = mpsc::channel();
+    let session = Session {
+        benchmark,
+        skip_load: arguments.skip_load,
+        seed: Seed(plan.seed),
+        origin,
+        report: print_error,
+        steps,
+    };
+    let ended = if arguments.address.is_empty() {
+        info.network_mode =
+            setup::enter(&plan, arguments.network_mode, &Terminal).map_err(Failure::harness)?;
+        until_signal(session.on_cluster(&plan, &directory))
+    } else {
+        let nodes = info.nodes.iter().cloned().zip(addresses).collect();
+        until_signal(session.on_servers(Servers { nodes, avoids_replicas }))
+    };
+    let recordings: Vec<Recording> = measured.try_iter().collect();
+    let (mut conclusion, error) = match ended {
+        Ok(conclusion) => (conclusion, None),
+        Err(error) => (Conclusion { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
+    };
+    conclusion.gaps.splice(..0, scope);
+    let bench = Bench {
+        format: Bench::FORMAT,
+        run: RunInfo { interrupted: error.is_some(), ..info },
+        ruling: conclusion.ruling(&plan.suite.waive),
+        checks: conclusion.checks,
+        steps: recordings.iter().map(Step::of).collect(),
+        machine: Some(describe_machine()),
+    };
+    if !recordings.is_empty() {
+        if !bench.run.interrupted {
+            let case = case(
+                &bench.run,
+                "thresholds",
+                &bench.ruling,
+                &bench.checks,
+                bench.text(Style::PLAIN),
+            );
+            reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
+        }
+        bench.write(&directory, &recordings).map_err(Failure::harness)?;
+        print_text(&format!(
+            "\n{}\nReport  {}",
+            bench.text(style()),
+            directory.report_html().display()
+        ))?;
+    }
+    error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
+}
+
+/// Returns the result of a complete benchmark or gate as a case. `details` is its whole text.
+fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: String) -> Run {
+    let mut case = Run {
+        case: Some(name.to_owned()),
+        message: checks.iter().filter(|it| !it.is_met).map(|it| &it.summary).join(" "),
+        ..Run::new(&info.suite, info.seed, ruling.verdict().into(), &info.repeat)
+    };
+    case.apply_ruling(ruling, WaiverSyntax::Option);
+    case.scope.checked =
+        checks.iter().map(|it| it.summary.trim_end_matches('.').to_owned()).collect();
+    Run { details, ..case }
+}
+
+/// Returns the gap of a benchmark or gate that did not reach its end.
+fn interruption() -> Gap {
+    Reason::Interrupted.because("the benchmark did not reach its end").into()
+}
+
+/// Returns what the settings of `benchmark` leave out.
+fn scope(benchmark: &Benchmark) -> Vec<Gap> {
+    let faults = benchmark.omits_faults.then_some("the suite's faults, without --faults");
+    faults
+        .into_iter()
+        .chain(benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS))
+        .map(Gap::scope)
+        .collect()
+}
+
+/// Describes what decides the speed of this machine, and of the generator on it.
+fn describe_machine() -> String {
+    let processors = procfs::CpuInfo::current().ok();
+    let field = |name: &str| processors.as_ref()?.get_field(0, name);
+    // A virtual machine may have the same name for several generations.
+    let numbers = ["cpu family", "model", "CPU implementer", "CPU part"]
+        .into_iter()
+        .filter_map(field)
+        .join("/");
+    let name = field("model name").unwrap_or(std::env::consts::ARCH);
+    let count = std::thread::available_parallelism().map_or(0, usize::from);
+    let build = if IS_OPTIMIZED { "" } else { ", with an unoptimized schism" };
+    format!("{count} × {name} ({numbers}){build}")
+}
+
+fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunInfo {
+    let mut configuration = benchmark.description();
+    let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
+    if nodes.is_empty() {
+        nodes = plan.suite.member_names();
+        let cluster = &plan.suite.cluster;
+        let keyspace = plan.settings().remove(&benchmark.keyspace);
+        let target = keyspace
+            .map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
+        configuration.insert("target".to_owned(), target);
+    }
+    if !benchmark.unused.is_empty() {
+        configuration.insert("unused".to_owned(), benchmark.unused.join(", "));
+    }
+    let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));
+    RunInfo {
+        suite: plan.suite.suite.clone(),
+        seed: plan.seed,
+        network_mode: "not started by schism".to_owned(),
+        started: jiff::Timestamp::now(),
+        repeat: command_line() + &seed.unwrap_or_default(),
+        nodes,
+        interrupted: false,
+        configuration,
+    }
+}
+
+/// Resolves `--address`, and makes `protocol` use any TLS settings and password.
+fn resolve_servers(
+    arguments: &BenchArguments,
+    protocol: &mut BenchProtocol,
+) -> Result<Vec<SocketAddr>> {
+    let BenchArguments { address: addresses, access, .. } = arguments;
+    let servers = addresses.iter().map(|it| Ok(it.resolve_blocking()?[0]));
+    let servers = servers.collect::<Result<Vec<_>>>()?;
+    if servers.is_empty() || !matches!(protocol, BenchProtocol::Resp | BenchProtocol::Siblings(_)) {
+        ensure!(
+            *access == AccessArguments::default(),
+            "--tls-ca, --user and --password-file need the --address of the bundled store or Redis"
+        );
+    } else {
+        let options = access.options()?;
+        let endpoints = addresses.iter().map(|it| options.endpoint(it.clone()));
+        let endpoints = Arc::new(servers.iter().copied().zip(endpoints).collect());
+        *protocol = match protocol {
+            BenchProtocol::Siblings(_) => BenchProtocol::Siblings(endpoints),
+            _ => BenchProtocol::RespAt(endpoints),
+        };
+    }
+    Ok(servers)
+}

@@ -1,0 +1,209 @@
+//! `schism compare`: says what differs between two sides, each a run, several runs, or a suite that is run now.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use checker::{Reason, Undecided, Verdict, Waiver, WaiverSyntax};
+use clap::Args;
+use results::Style;
+use results::batch::{Run, Scope};
+use store_cli::Failure;
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{ExecutorOptions, conclude};
+use crate::options::input::{load_suite, suite_text};
+use crate::options::waive::{WaiveOption, refuse_known_gaps};
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::profile::warn_about_measurements;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::bench::{Benchmark, Options};
+use crate::trials::compare::text::{comparison_text, headline};
+use crate::trials::compare::{Comparison, Conditions, Turns, conditions};
+use crate::trials::executor::Stop;
+use crate::trials::subject::{Document, Subject};
+
+const EXAMPLES: &str = "\
+Two suites are run alternately, so that both see the machine in the same state. A difference is
+reported only if it is statistically significant; all statements about speed together hold with 95 %
+confidence, and need at least three runs on each side. The sides need the same load, and the first
+one must have passed.
+
+Examples:
+  schism compare runs/monday/smoke runs/tuesday/smoke
+  schism compare old.yaml new.yaml --seeds 20      two configurations
+  schism compare old/etcd new/etcd --suite etcd    two builds of a server
+  schism compare monday/sweep/latest runs/sweep/latest
+
+Exit codes: 0 no difference found, or only better; 1 the second side violates properties more often
+or is slower; 2 a gap is not waived, such as another load, an unknown run, or a difference that may
+be chance; 254 wrong usage or suites with different loads, 255 the harness failed.";
+
+/// Arguments of `schism compare`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
+#[command(mut_arg("seeds", |it| it.default_value("10")))]
+pub(crate) struct CompareArguments {
+    /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
+    before: String,
+    /// What to compare with it, of the same kind
+    after: String,
+    /// Run this suite or benchmark, with BEFORE and AFTER as two builds of its server: the target's `program`
+    #[arg(long)]
+    suite: Option<String>,
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    /// Directory for the runs of suites
+    #[arg(long, value_name = "DIR", default_value = "runs/compare", conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
+}
+
+/// Compares two sides, and prints what differs.
+pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
+    arguments.result.report("compare", |reporter| compare_sides(arguments, reporter))
+}
+
+fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    warn_about_measurements();
+    let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
+    if let Some(suite) = &arguments.suite {
+        let (subject, _) = load(suite)?;
+        let runs = reporter.home(&arguments.runs)?;
+        let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
+        return run_both(
+            [with(before, "before.yaml")?, with(after, "after.yaml")?],
+            runs,
+            arguments,
+            reporter,
+        );
+    }
+    let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
+    match [side(&arguments.before)?, side(&arguments.after)?] {
+        [None, None] => report(
+            [before, after],
+            (Scope::default(), None),
+            &arguments.waive.waivers,
+            arguments,
+            reporter,
+        )
+        .map(exit_code),
+        [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
+            refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
+            run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
+        }
+        [Some(_), Some(_)] => {
+            Err(Failure::usage(anyhow!("only one side is a benchmark, with the key `bench`")))
+        }
+        _ => Err(Failure::usage(anyhow!(
+            "one side has runs already, and the other is a suite: run the suite first, or name two suites"
+        ))),
+    }
+}
+
+/// Returns the waivers of the command line, and those of the second side's file.
+fn waivers(after: &Subject, arguments: &CompareArguments) -> Vec<Waiver> {
+    [&after.suite().waive[..], &arguments.waive.waivers].concat()
+}
+
+/// Prints what differs between two directories. Runs that were made now have a `scope`, and `stop` says why some
+/// are missing.
+fn report(
+    [before, after]: [&Path; 2],
+    (mut scope, stop): (Scope, Option<Undecided>),
+    waivers: &[Waiver],
+    arguments: &CompareArguments,
+    reporter: &mut Reporter,
+) -> Result<Verdict, Failure> {
+    let mut comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
+    comparison.gaps.extend(stop);
+    let mut ruling = comparison.ruling(waivers);
+    ruling.not_checked.append(&mut scope.not_checked);
+    // The ruling has them.
+    scope.waived.clear();
+    let covered = scope.text(style());
+    let case =
+        reporter.case(&arguments.after, &format!("against {}", arguments.before), ruling.verdict());
+    let mut case = Run { message: headline(&comparison, &ruling), ..case };
+    case.apply_ruling(&ruling, WaiverSyntax::Option);
+    case.scope.checked = scope.checked;
+    case.scope.known = scope.known;
+    let compared = comparison.figures.iter().filter(|it| it.ratio.is_some());
+    case.scope.checked.push("how often properties were violated".to_owned());
+    case.scope
+        .checked
+        .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
+    reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
+    print_text((comparison_text(&comparison, &ruling, style()) + &covered).trim_end())
+        .map(|()| ruling.verdict())
+}
+
+/// Loads a suite or a benchmark, with its load.
+fn load(name: &str) -> Result<(Subject, Conditions), Failure> {
+    let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
+        let suite = load_suite(name)?;
+        let conditions = Conditions::of_suite(&suite);
+        return Ok((Subject::new(name, Document::Suite(suite)), conditions));
+    };
+    let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
+    let conditions = Conditions::planned(&benchmark.description(), None);
+    let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
+    Ok((Subject::new(name, Document::Benchmark(benchmark.suite, file)), conditions))
+}
+
+/// Runs both sides alternately below `runs`, and compares them.
+fn run_both(
+    [before, after]: [Subject; 2],
+    runs: PathBuf,
+    arguments: &CompareArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let seeds = arguments.execution.seeds();
+    let (mut completed, rounds) = (0, seeds.count());
+    if !(3..=1000).contains(&rounds) {
+        return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
+    }
+    print_error(&format!("the runs are in {}", runs.display()));
+    let turns = Turns {
+        before: Some(before),
+        after,
+        seeds,
+        executor: arguments.execution.executor(arguments.network_mode)?,
+        runs,
+    };
+    let result = turns.execute(|| {
+        completed += 1;
+        print_error(&format!("round {completed} of {rounds} done"));
+    });
+    let [before, after] = turns.sides();
+    let has_failed = result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Stop::TimeLimit));
+    if has_failed && completed > 0 {
+        let (before, after) = (before.display(), after.display());
+        print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
+    }
+    let stop = result.is_err().then(|| {
+        Reason::Interrupted.because(format!(
+            "the time limit ended the comparison after {completed} of {rounds} rounds"
+        ))
+    });
+    conclude(
+        if has_failed || completed == 0 {
+            Verdict::Unknown
+        } else {
+            report(
+                [&before, &after],
+                (turns.executor.scope(), stop),
+                &waivers(&turns.after, arguments),
+                arguments,
+                reporter,
+            )?
+        },
+        result,
+    )
+}

@@ -1,0 +1,66 @@
+//! `schism marks`: adds up the coverage marks of all runs below a directory.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow};
+use clap::Args;
+use results::marks::Coverage;
+use results::{RunDirectory, Summary};
+use store_cli::Failure;
+use walkdir::{DirEntry, WalkDir};
+
+use crate::output::console::{print_error, print_text};
+use crate::trials::explore::State;
+use crate::trials::read;
+
+/// Arguments of `schism marks`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "A coverage mark is a code path in a server that tests should reach, such as the replay of a hint."
+)]
+pub(crate) struct MarksArguments {
+    /// A run, an exploration, or a directory with any number of them
+    #[arg(default_value = "runs")]
+    directory: PathBuf,
+}
+
+/// Prints each mark with the runs that reached it, the rarest first.
+pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
+    let mut coverage = Coverage::default();
+    add(&arguments.directory, &mut coverage).map_err(Failure::usage)?;
+    if coverage.marks.is_empty() {
+        return Err(Failure::usage(anyhow!(
+            "no run in {} has marks",
+            arguments.directory.display()
+        )));
+    }
+    print_text(&coverage.text()).map(|()| 0)
+}
+
+fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
+    if add_run(root, coverage)? {
+        return Ok(());
+    }
+    let skip = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
+    // Links such as `latest` would count a run twice.
+    let is_searched = |it: &DirEntry| {
+        it.file_type().is_dir()
+            && matches!(add_run(it.path(), coverage).inspect_err(skip), Ok(false))
+    };
+    let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(is_searched);
+    walk.filter_map(Result::err).for_each(|error| skip(&error.into()));
+    Ok(())
+}
+
+/// Adds the marks of a run or an exploration. Returns whether `directory` is one.
+fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
+    let summary = RunDirectory::open(directory)?.summary();
+    if directory.join(State::FILE).is_file() {
+        coverage.merge(State::load(directory)?.results.coverage);
+    } else if summary.is_file() {
+        coverage.merge(Coverage::of(&read::<Summary>(&summary)?.marks));
+    } else {
+        return Ok(false);
+    }
+    Ok(true)
+}

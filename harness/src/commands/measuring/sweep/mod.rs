@@ -1,0 +1,238 @@
+//! `schism sweep`: runs configurations under faults, and writes a page from which to choose one.
+
+mod dynamo;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use checker::{Reason, Undecided, Verdict, WaiverSyntax};
+use clap::{Args, Subcommand};
+use itertools::Itertools as _;
+use results::Style;
+use results::batch::Run;
+use results::gaps::{remedies, remedies_text};
+use results::sweep::{Cell, PropertyVerdict, Sweep};
+use store_cli::Failure;
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::{ExecutorOptions, conclude};
+use crate::options::waive::WaiveOption;
+use crate::output::console::{print_error, print_text, print_verbatim, style};
+use crate::output::invocation::command_line;
+use crate::output::profile::warn_about_measurements;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::suite::{Embedded, SuiteError};
+use crate::plan::words::duration_or_seconds;
+use crate::trials::executor::read_results;
+use crate::trials::sweep::{
+    Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary,
+};
+
+const EXAMPLES: &str = "\
+The page shows for each configuration under each fault: observed and predicted properties,
+availability on each side, latencies and staleness. A run of the bundled store takes about 5 s.
+
+Examples:
+  schism sweep dynamo                                     which R and W, and at what latency?
+  schism sweep --n 3 --r 1,2,3 --w 1,2,3 --fault partition
+  schism sweep --quorum strict,sloppy                     all R and W under four faults
+  schism sweep suite.yaml --vary r=1,2,3                  any suite that uses \"{{r}}\"
+  schism sweep --target etcd --client etcd,etcd-serializable --fault partition
+  schism sweep --r 2 --w 2 --print > mine.yaml            a file to edit, and pass to `schism sweep`
+
+Exit codes: 0 the page is written, 1 a property that theory guarantees was violated, 2 a property is
+unknown, a cell fails even without its fault, or the time limit was reached, 254 wrong usage,
+255 the harness failed or was interrupted.";
+
+/// Arguments of `schism sweep`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
+#[command(mut_arg("seeds", |it| it.default_value("3")))]
+#[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
+pub(crate) struct SweepArguments {
+    /// A suite, or a table of configurations and faults; if omitted, the options below are combined
+    #[arg(conflicts_with = "Axes")]
+    file: Option<PathBuf>,
+    /// Values for a variable of the suite, such as r=1,2,3; repeat it to run every combination
+    #[arg(long, value_name = "NAME=VALUES", requires = "file", conflicts_with_all = ["Axes", "print"])]
+    vary: Vec<Variation>,
+    /// Faults, separated by commas [default: the file's, else partition,delay,kill,pause]
+    #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
+    fault: Vec<Fault>,
+    /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    lasting: Option<Duration>,
+    /// Print the configurations as a table file, and run nothing. Pass --fault and --lasting when you run that file
+    #[arg(long, visible_alias = "dry-run", conflicts_with_all = ["file", "fault", "lasting", "ResultOptions"])]
+    print: bool,
+    #[command(flatten)]
+    runner: RunnerOptions,
+    #[command(flatten)]
+    axes: Axes,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(subcommand)]
+    built_in: Option<BuiltInSweep>,
+}
+
+#[derive(Debug, Subcommand)]
+enum BuiltInSweep {
+    /// Measure the trade-offs of Dynamo-style quorums, and recommend configurations
+    Dynamo(Box<dynamo::DynamoArguments>),
+}
+
+#[derive(Debug, Args)]
+struct RunnerOptions {
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
+    /// Directory for sweeps; each gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs/sweep", conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+}
+
+impl RunnerOptions {
+    /// Creates the sweep's directory, and starts its time limit.
+    fn prepare(&self, reporter: &mut Reporter) -> Result<Runner, Failure> {
+        warn_about_measurements();
+        let runner = Runner {
+            seeds: self.execution.seeds(),
+            home: reporter.home(&self.runs)?,
+            executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
+            repeat: command_line(),
+        };
+        print_error(&format!("the runs are in {}", runner.home.display()));
+        Ok(runner)
+    }
+}
+
+/// Runs all cells, writes the reports, and prints the verdicts.
+pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
+    if let Some(BuiltInSweep::Dynamo(arguments)) = &arguments.built_in {
+        return dynamo::sweep(arguments);
+    }
+    let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
+    if arguments.print {
+        let table = arguments.axes.table().map_err(Failure::usage)?;
+        table.compose(&faults).map_err(Failure::usage)?;
+        print_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
+        return Ok(0);
+    }
+    arguments.result.report("sweep", |reporter| run_cells(arguments, &faults, reporter))
+}
+
+fn run_cells(
+    arguments: &SweepArguments,
+    faults: &Faults,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let grid = grid(arguments, faults).map_err(Failure::usage)?;
+    let runner = arguments.runner.prepare(reporter)?;
+    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
+    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
+    let verdict = add_cases(reporter, &name, &sweep, &runner.home);
+    if sweep.runs > 0 {
+        let scope = runner.executor.scope();
+        let policies = grid.describe_policies();
+        let text = |style: Style| match policies.as_str() {
+            "" => sweep.text(style),
+            policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
+        };
+        reporter.add_table(&name, &text(Style::PLAIN), &scope);
+        sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
+        let page = runner.home.join("report.html");
+        print_text(&format!(
+            "\n{}\n{}Report  {}",
+            text(style()),
+            scope.text(style()),
+            page.display()
+        ))?;
+    }
+    conclude(verdict, ended)
+}
+
+/// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
+fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
+    let mut open = Vec::new();
+    for cell in &sweep.cells {
+        let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
+        let (directory, verdict) = (home.join(&cell.worst_run), verdict(cell));
+        let gaps = if verdict == Verdict::Unknown { undecided(cell, home) } else { Vec::new() };
+        let details = gaps
+            .iter()
+            .map(ToString::to_string)
+            .chain(remedies(&gaps, WaiverSyntax::Option))
+            .unique()
+            .join("\n");
+        reporter.add(Run {
+            message: explain(cell),
+            details,
+            directory: Some(directory),
+            ..reporter.case(name, &title, verdict)
+        });
+        open.extend(gaps);
+    }
+    if !open.is_empty() {
+        print_error(remedies_text(&open, WaiverSyntax::Option, style()).trim_end());
+    }
+    Verdict::worst(sweep.cells.iter().map(verdict))
+}
+
+/// Returns the gaps of the runs of `cell`.
+fn undecided(cell: &Cell, home: &Path) -> Vec<Undecided> {
+    let runs = cell.runs.iter().filter_map(|it| read_results(&home.join(it)));
+    runs.flat_map(|(_, findings)| findings).flat_map(|it| it.undecided).collect()
+}
+
+fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
+    let Some(file) = &arguments.file else { return arguments.axes.table()?.compose(faults) };
+    let name = file.display().to_string();
+    ensure!(name != "dynamo" || file.exists(), "options must follow `schism sweep dynamo`");
+    let text = read_file(file)?;
+    let document: serde_yaml::Value =
+        yaml::parse(&text).map_err(|it| SuiteError::syntax(&name, &text, &it))?;
+    let has = |key: &str| document.get(key).is_some();
+    if !has("rows") && (has("suite") || has("cluster")) {
+        return vary(&name, &text, &arguments.vary, faults);
+    }
+    ensure!(arguments.vary.is_empty(), "--vary needs a suite, which {name} is not");
+    Table::parse(&name, &text)?.compose(faults)
+}
+
+/// Returns the text of `file`, or else of the embedded suite with its name.
+fn read_file(file: &Path) -> Result<String> {
+    let name = file.display().to_string();
+    match Embedded::named(&name) {
+        Some(suite) if !file.is_file() => Ok(suite.text.to_owned()),
+        _ => decoding::read_text(file).with_context(|| format!("failed to read {name}")),
+    }
+}
+
+/// Returns the verdict on a cell. Weak configurations are there to violate what theory does not guarantee.
+fn verdict(cell: &Cell) -> Verdict {
+    let unknown = cell.properties.iter().filter(|it| it.verdict == Verdict::Unknown);
+    let unknown = unknown.map(|it| Reason::Unnamed.because(&it.name)).collect_vec();
+    Verdict::of(cell.properties.iter().any(PropertyVerdict::contradicts_theory), &unknown)
+}
+
+/// Says why a cell fails.
+fn explain(cell: &Cell) -> String {
+    let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
+    let properties = cell.properties.iter().filter_map(|property| {
+        let result = match property.verdict {
+            Verdict::Invalid if property.is_guaranteed() => {
+                "violated, although theory guarantees it"
+            }
+            Verdict::Invalid if baseline.is_some() => "violated",
+            Verdict::Unknown if baseline.is_none() => "unknown",
+            _ => return None,
+        };
+        Some(format!("{} was {result}.", property.name))
+    });
+    properties.chain(baseline.clone()).join(" ")
+}

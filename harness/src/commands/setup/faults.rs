@@ -1,0 +1,155 @@
+//! `schism faults`: lists the faults that a suite can inject, with their parameters and evidence.
+
+use std::sync::LazyLock;
+
+use clap::Args;
+use store_cli::Failure;
+
+use crate::output::console::{print_text, style};
+use crate::output::help::FAULT_NAME_WIDTH;
+use crate::plan::fault::FaultKind;
+use crate::plan::fault::{Entry, Parameter};
+use crate::plan::registry;
+
+/// The beginning of the page `docs/reference/faults.md`.
+const PREFACE: &str = "\
+# Faults
+
+<!-- Generated from the registry of faults. -->
+
+`schism faults` prints this list. Each fault also takes the [keys that schedule it and select its nodes](suites.md#faults), \
+and must leave [evidence](evidence.md#the-faults-reached-the-server) of its effect. [The sandbox](../internals/sandbox.md) \
+explains the mechanisms, and you can [write a fault in Rust](../guides/library.md#write-a-fault).
+";
+
+/// The parameters that every fault has, which follow the list.
+const COMMON_PARAMETERS: &str = "\
+Every fault needs a duration (`lasting: 1s`), and one key that says when it begins:
+  every: 2s              repeatedly; this is the mean time from the end of one to the beginning of
+                         the next. It varies by up to half, as does the duration
+  at: 2s                 once, this long after the beginning of the phase `faults`
+  after-operations: 500  once, when clients have invoked this many operations
+With `swarm: true` each run injects a random subset of the faults, at a higher rate.
+A run is unknown, never valid, if half or more of the faults that one entry asked for, or the only one,
+left no evidence that they took effect. A wipe is cancelled if it had to wait for other nodes until
+its planned end; this is tolerated if another wipe of the run took effect.";
+
+/// Arguments of `schism faults`
+#[derive(Debug, Args)]
+pub(crate) struct FaultsArguments {
+    /// Show only this fault
+    kind: Option<String>,
+    /// Print the page `docs/reference/faults.md` (Markdown)
+    #[arg(long, hide = true, conflicts_with = "kind")]
+    markdown: bool,
+}
+
+fn catalogue() -> impl Iterator<Item = &'static Entry> {
+    static ENTRIES: LazyLock<Vec<Entry>> =
+        LazyLock::new(|| registry::faults().map(FaultKind::entry).collect());
+    ENTRIES.iter()
+}
+
+fn name(entry: &Entry) -> &'static str {
+    entry.kind
+}
+
+/// Returns what the fault needs of a target, as a sentence.
+fn requirements(entry: &Entry) -> Option<String> {
+    let needs: Vec<_> =
+        registry::fault(entry.kind)?.info.requires.iter().map(|it| it.description()).collect();
+    (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
+}
+
+/// Prints every fault, or one.
+pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
+    if arguments.markdown {
+        print_text(markdown().trim_end())?;
+        return Ok(0);
+    }
+    let is_asked = |entry: &&Entry| {
+        arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind || kind == name(entry))
+    };
+    let entries: Vec<&Entry> = catalogue().filter(is_asked).collect();
+    if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
+        let known: Vec<&str> = catalogue().map(name).collect();
+        let known = known.join(", ");
+        return Err(Failure::usage(anyhow::anyhow!(
+            "there is no fault `{kind}`; there are: {known}"
+        )));
+    }
+    for entry in entries {
+        print_text(&describe_fault(entry))?;
+    }
+    if arguments.kind.is_none() {
+        print_text(COMMON_PARAMETERS)?;
+    }
+    Ok(0)
+}
+
+fn describe_fault(entry: &Entry) -> String {
+    let mut text = paragraph(name(entry), entry.what);
+    text.extend(requirements(entry).map(|it| paragraph("", &it)));
+    for parameter in entry.parameters {
+        let line = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
+        text += &paragraph("", &line);
+    }
+    // A custom fault has only a description.
+    if entry.example.is_empty() {
+        return text;
+    }
+    text += &paragraph("", &format!("evidence: {}", entry.evidence));
+    text + &format!("{:FAULT_NAME_WIDTH$}- {}\n", "", entry.example)
+}
+
+/// Wraps `text`, with `head` at the beginning of the first line.
+fn paragraph(head: &str, text: &str) -> String {
+    style().wrap(&format!("{head:<FAULT_NAME_WIDTH$}"), text)
+}
+
+/// Returns the page `docs/reference/faults.md`.
+fn markdown() -> String {
+    let lacking = |key: &str| {
+        let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
+        faults.map(name).collect::<Vec<_>>().join("`, `")
+    };
+    let preface = format!(
+        "{PREFACE}\nThere is no `at-once` for `{}`, and no `nodes` for `{}`.\n",
+        lacking("at-once"),
+        lacking("nodes"),
+    );
+    catalogue().fold(preface, |page, entry| page + &section(entry))
+}
+
+/// Whether the page on suites describes this parameter, because it means the same as for `kill`.
+fn is_common(parameter: &Parameter) -> bool {
+    let mut common = catalogue().filter(|it| it.kind == "kill").flat_map(|it| it.parameters);
+    ["nodes", "at-once"].contains(&parameter.name) && common.any(|it| it.means == parameter.means)
+}
+
+fn section(entry: &Entry) -> String {
+    let Entry { what, parameters, evidence, example, .. } = entry;
+    let kind = name(entry);
+    let first = catalogue().find(|it| it.evidence == *evidence).map(name).filter(|it| *it != kind);
+    let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
+    let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
+    let row = |it: &Parameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
+    let rows: String = parameters.iter().filter(|it| !is_common(it)).map(row).collect();
+    let table = match &rows[..] {
+        "" => String::new(),
+        rows => format!("| key | type | meaning |\n|---|---|---|\n{rows}\n"),
+    };
+    format!("\n## {kind}\n\n{what}\n\n{table}Evidence: {evidence}.\n\n```yaml\n- {example}\n```\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_name_is_set_apart_from_its_description() {
+        for entry in catalogue() {
+            assert_eq!(describe_fault(entry).split(' ').next(), Some(name(entry)));
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! `schism completions` and `schism man` generate shell completions and man pages.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::Context;
+use clap::{Args, Command};
+use clap_complete::Shell;
+use store_cli::Failure;
+
+use crate::output::console::print_verbatim;
+
+/// Arguments of `schism completions`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example, in effect from the next bash on:\n  mkdir -p ~/.local/share/bash-completion/completions\n  schism completions bash > ~/.local/share/bash-completion/completions/schism"
+)]
+pub(crate) struct CompletionsArguments {
+    /// Shell to generate the script for
+    shell: Shell,
+}
+
+/// Arguments of `schism man`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example:\n  schism man ~/.local/share/man/man1 && man -M ~/.local/share/man schism-check"
+)]
+pub(crate) struct ManArguments {
+    /// Directory for the pages: one for `schism`, and one for each command
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+}
+
+/// Prints the completion script for a shell.
+pub(crate) fn completions(
+    arguments: &CompletionsArguments,
+    mut command: Command,
+) -> Result<u8, Failure> {
+    let mut text = Vec::new();
+    clap_complete::generate(arguments.shell, &mut command, "schism", &mut text);
+    print_verbatim(&String::from_utf8_lossy(&text))?;
+    Ok(0)
+}
+
+/// Keeps the lines of the tables and examples below the options, which `clap_mangen` fills like a paragraph.
+fn keep_tables(directory: &Path) -> io::Result<()> {
+    for page in fs::read_dir(directory)? {
+        let path = page?.path();
+        let is_ours = path
+            .file_name()
+            .and_then(|name| name.to_str())
+            .is_some_and(|name| name.starts_with("schism") && name.ends_with(".1"));
+        if is_ours {
+            let text = fs::read_to_string(&path)?;
+            let kept = text.replace(".SH EXTRA\n", ".SH NOTES\n.nf\n");
+            fs::write(&path, kept.replace(".SH VERSION\n", ".fi\n.SH VERSION\n"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the man pages.
+pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<u8, Failure> {
+    let directory = &arguments.directory;
+    let written = fs::create_dir_all(directory)
+        .and_then(|()| clap_mangen::generate_to(command, directory))
+        .and_then(|()| keep_tables(directory));
+    written
+        .with_context(|| format!("failed to write man pages to {}", directory.display()))
+        .map_err(Failure::harness)?;
+    Ok(0)
+}

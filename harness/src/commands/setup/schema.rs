@@ -1,0 +1,18 @@
+//! `schism schema`: prints the JSON schema of suites.
+
+use store_cli::Failure;
+
+use crate::output::console::print_text;
+
+/// The end of `schism schema --help`.
+pub(crate) const EXAMPLE: &str = "\
+Example:
+  schism schema > suite.schema.json
+
+Editors with yaml-language-server use it for a suite beside that file whose first line is:
+  # yaml-language-server: $schema=suite.schema.json";
+
+/// Prints the schema.
+pub(crate) fn schema() -> Result<u8, Failure> {
+    print_text(&format!("{:#}", crate::plan::schema::schema())).map(|()| 0)
+}

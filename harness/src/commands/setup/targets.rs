@@ -1,0 +1,123 @@
+//! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
+
+use itertools::Itertools as _;
+use sandbox::clock::find_program;
+use store_cli::Failure;
+
+use crate::faults;
+use crate::output::console::print_text;
+use crate::plan::registry;
+use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
+use crate::plan::targets::ResolvedTarget;
+use crate::plan::targets::TargetSpec;
+use crate::targets::yaml::clients;
+
+const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
+    For any other server, start with `schism init`.";
+
+const SUPPORT_NOTE: &str = "\nThe last column is your own YAML target, whose client must implement the workload.\n\
+    `join`, `leave`, `remove` and `replace` need `membership` commands, which a suite can add to a YAML target.";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct TargetsArguments {
+    /// Print this target's definition, to copy into `cluster.target` of a suite; or a client, such as mysql_client.py
+    name: Option<String>,
+    /// Print a Markdown table of the workloads and faults that each target supports
+    #[arg(long, conflicts_with = "name")]
+    support: bool,
+}
+
+/// Returns the name of the target that a suite tests.
+fn target_of(suite: &Embedded) -> Option<String> {
+    Some(Suite::parse(suite.name, suite.text).ok()?.cluster.target_name())
+}
+
+/// Prints each built-in target with its program, or with the command that installs it, and its suites.
+/// With a name, prints the definition of that target instead.
+pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
+    if arguments.support {
+        print_text(support_table().trim_end())?;
+        print_text(SUPPORT_NOTE)?;
+        return Ok(0);
+    }
+    let mut files = registry::ready_made()
+        .iter()
+        .map(|it| (it.name, it.text))
+        .chain(clients::FILES.iter().copied());
+    if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
+        print_text(text.trim_end())?;
+        return Ok(0);
+    }
+    let in_rust = registry::target_names()
+        .into_iter()
+        .filter(|name| registry::ready_made().iter().all(|it| it.name != name))
+        .collect_vec();
+    if let Some(name) = &arguments.name {
+        let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
+        let known = registry::ready_made().iter().map(|it| it.name).join(", ");
+        return Err(Failure::usage(anyhow::anyhow!(
+            "`{name}` {why}; there are YAML definitions of {known}"
+        )));
+    }
+    for name in in_rust {
+        print_text(&format!("{name:<14} defined in this program"))?;
+    }
+    let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
+    for target in registry::ready_made() {
+        let program = target.description().program.unwrap_or_default();
+        let state = match find_program(program.as_ref()) {
+            Some(path) => path.display().to_string(),
+            None => format!("not installed; {}", target.install),
+        };
+        print_text(&format!("{:<14} {state}", target.name))?;
+        if let Some(package) = clients::missing_driver(target) {
+            print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
+        }
+        for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name))
+        {
+            print_text(&format!("{:<14} schism run {}", "", suite.name))?;
+        }
+    }
+    print_text(HINT)?;
+    Ok(0)
+}
+
+/// Returns the table of `--support`, from the three registries.
+fn support_table() -> String {
+    let mut names = registry::target_names();
+    let own = serde_yaml::from_str(
+        "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
+    );
+    let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
+    let targets = specs
+        .map(|it| {
+            ResolvedTarget::new(
+                registry::resolve_target(Some(&it)).expect("a known target"),
+                &["n1".to_owned()],
+            )
+        })
+        .collect_vec();
+    names.push("subprocess client".to_owned());
+    let row = |label: String, supports: &dyn Fn(&ResolvedTarget) -> bool| {
+        let cells = targets.iter().map(|it| if supports(it) { "yes" } else { "no" }.to_owned());
+        [label].into_iter().chain(cells).collect_vec()
+    };
+    let mut rows =
+        vec![[&[String::new()], &names[..]].concat(), vec!["---".to_owned(); names.len() + 1]];
+    for spec in
+        workloads::registry::all().iter().filter_map(workloads::registry::Entry::default_spec)
+    {
+        let (workload, label) =
+            (spec.build(), format!("workload `{}`", spec.build().describe().name));
+        rows.push(row(label, &|target| {
+            workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
+        }));
+    }
+    for fault in crate::plan::registry::faults() {
+        rows.push(row(format!("fault `{}`", fault.info.name), &|target| {
+            fault.info.requires.iter().all(|it| target.supports(*it))
+        }));
+    }
+    rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));
+    results::align_columns("", &rows, 0..0)
+}

@@ -1,0 +1,327 @@
+//! The arguments of `schism check`, and which of them can be combined.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use checker::model::{FailedCas, ModelName};
+use checker::pbs::PartialQuorum;
+use checker::{Amount, BankSetup, Budget, Conflicts, History, Property, Terms, Value};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use itertools::Itertools as _;
+
+use super::HistorySource;
+use super::names::{FormatName, NamedProperty, Tuples, model_parser, property_parser};
+use crate::options::check::CheckerOptions;
+use crate::options::waive::WaiveOption;
+use crate::output::result::ResultOptions;
+use crate::output::snapshot::SnapshotOptions;
+
+/// Arguments of `schism check`
+#[derive(Debug, Args)]
+#[command(after_help = CHECK_EXAMPLES)]
+// This command always prints every result.
+#[command(mut_arg("verbose", |argument| argument.hide(true)))]
+#[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
+pub(crate) struct CheckArguments {
+    /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
+    /// etcd's robustness tests; a crash state; or a bundle
+    #[arg(required = true, value_name = "FILE")]
+    pub(super) histories: Vec<PathBuf>,
+    /// Properties to check; inferred if omitted. For a run, some of those in its plan
+    #[arg(short, long = "property", value_name = "PROPERTY", value_delimiter = ',',
+        value_parser = property_parser(), hide_possible_values = true)]
+    pub(super) named_properties: Vec<NamedProperty>,
+    /// Data type of the keys; inferred if omitted
+    #[arg(short, long, value_parser = model_parser())]
+    pub(super) model: Option<ModelName>,
+    /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
+    /// and register reads that an unknown initial value could explain are not violations
+    #[arg(long, value_name = "VALUE", value_parser = value)]
+    pub(super) initial: Option<Value>,
+    /// A failed compare-and-set proves that the register held another value; by default it proves nothing
+    #[arg(long)]
+    pub(super) failed_cas_observes: bool,
+    /// Which earlier updates of a register an update must win over, for lost-writes and resurrection
+    #[arg(long, value_name = "RULE", conflicts_with = "verify", value_parser = conflicts_parser())]
+    conflicts: Option<Conflicts>,
+    /// Treat the results of updates as plain acknowledgements
+    #[arg(long)]
+    ignore_results: bool,
+    /// Execute the checker commands of a run directory that you trust
+    #[arg(long, conflicts_with = "verify")]
+    pub(super) run_checkers: bool,
+    /// Sum of a bank's balances; if omitted, the total that most reads saw
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
+    total: Option<Amount>,
+    /// A bank's accounts: a count (8 for 0 to 7), or names (a,b,c)
+    #[arg(long, value_parser = accounts, conflicts_with = "verify")]
+    accounts: Option<BTreeSet<String>>,
+    /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
+    #[arg(long, value_name = "N/R/W")]
+    pub(super) quorum: Option<PartialQuorum>,
+    /// Format of the files: jsonl, edn, log or plume; if omitted, detected
+    #[arg(long, value_enum, hide_possible_values = true)]
+    pub(super) format: Option<FormatName>,
+    /// Whether values are `[key value]` tuples, as written by jepsen.independent: yes, no or auto
+    #[arg(long, value_enum, default_value_t = Tuples::Auto, hide_possible_values = true)]
+    pub(super) tuples: Tuples,
+    /// Print only stable identifiers, as JSON for snapshot tests
+    #[arg(long, conflicts_with_all = ["json", "output", "verify"])]
+    pub(super) normalized: bool,
+    /// Write a proof of the verdict on one property, for --verify (default:
+    /// linearizability, or strict-serializable for transactions)
+    #[arg(long, value_name = "FILE")]
+    pub(super) certificate: Option<PathBuf>,
+    /// Verify this certificate against the history, and do nothing else
+    #[arg(long, value_name = "CERTIFICATE", conflicts_with_all = [
+        "certificate", "named_properties", "json", "model", "initial", "failed_cas_observes", "export", "pictures", "stats",
+        "time_budget",
+    ])]
+    pub(super) verify: Option<PathBuf>,
+    /// Export the history as EDN for Jepsen and Knossos: to a file if it has one key, else to a directory with a file
+    /// for each key
+    #[arg(long, value_name = "PATH")]
+    pub(super) export: Option<PathBuf>,
+    /// Draw each counterexample as SVG, into this directory
+    #[arg(long, value_name = "DIRECTORY")]
+    pub(super) pictures: Option<PathBuf>,
+    /// Print the time and memory used for reading and checking
+    #[arg(long)]
+    pub(super) stats: bool,
+    #[command(flatten)]
+    pub(super) checkers: CheckerOptions,
+    #[command(flatten)]
+    pub(super) result: ResultOptions,
+    #[command(flatten)]
+    pub(super) waive: WaiveOption,
+    #[command(flatten)]
+    pub(super) snapshot: SnapshotOptions,
+}
+
+pub(super) const BANK_OPTIONS_ERROR: &str =
+    "--total and --accounts only affect banks: they need -p bank or -p constant-sum";
+
+const CHECK_EXAMPLES: &str = "\
+Properties:
+  linearizability  each operation takes effect atomically between invocation and completion
+  sequential       each key has one order of operations that agrees with every process
+  causal           a process that sees a write also sees all writes that caused it
+  sessions         read your writes, monotonic reads, monotonic writes, writes follow reads
+  set              acknowledged elements stay in the set (Jepsen's set-full)
+  eventual         final reads return every acknowledged add to a counter or a set
+  stale-reads      a read returns what was acknowledged before it began, or something newer
+  false-siblings   values that are returned together were written concurrently
+  resurrection     deleted values do not come back
+  lost-writes, convergence: final replica reads have every acknowledged write, or are all equal
+  staleness, service: measure how far reads were behind, and throughput and outages under faults
+  liveness, uninterrupted: answers resume within 5 s after the last fault, or never stop for 2 s
+  majority-availability, total-availability: in a partition only the majority answers, or all do
+  bank             transfers keep the total and overdraw no account; constant-sum may overdraw
+  log, watch       no record or event is lost, repeated or reordered; counter: reads match the adds
+  at-least-once, at-most-once, fifo: for queues; leases, mutual-exclusion, fencing: for locks
+
+Isolation levels, and the anomalies that each forbids besides those above it:
+  read-uncommitted    G0 (writes in no single order), reads that miss their own writes
+  read-committed      G1a, G1b, G1c (reads of what was aborted, or not yet committed)
+  snapshot-isolation  G-single (read skew), G-nonadjacent (long fork), lost update
+  serializable        G2-item (write skew); Adya's repeatable-read is the same, PostgreSQL's is not
+Between read-committed and snapshot-isolation: cursor-stability, monotonic-atomic-view, read-atomic,
+causal (without the order of processes: causal-cerone), prefix, parallel-snapshot-isolation.
+The prefix strong-session- adds per-process order to a level; strong- adds real-time order.
+Transactions are checked for strict-serializable (strong-serializable) unless -p names another level.
+
+Examples:
+  schism check history.edn --initial 0                 registers that start at 0
+  schism check -p linearizability -m lock locks.jsonl  a lock that only its holder may release
+  schism check -p staleness --quorum 3/1/1 h.jsonl     measured and expected staleness
+  schism check -p snapshot-isolation append.edn        transactions, as Elle reads them
+  schism check h.jsonl --certificate h.cert            write a proof of the verdict
+  schism check h.jsonl --verify h.cert                 verify that proof
+  schism check h.jsonl --pictures counterexamples --json
+
+To record a history of your own, write one line for each event, in the order of events:
+  {\"time\":120000,\"process\":3,\"type\":\"invoke\",\"f\":\"write\",\"key\":\"x\",\"value\":42}
+  {\"time\":910000,\"process\":3,\"type\":\"ok\",\"f\":\"write\",\"key\":\"x\",\"value\":42}
+A transaction has \"f\":\"txn\" and its steps as value: [[\"append\",\"x\",3],[\"r\",\"y\",[1,2]]].
+The time is in nanoseconds. An operation ends as `ok` if it happened, as `fail` if it certainly did
+not happen, and as `info` if that is unknown, for example after a timeout.
+
+Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage or a file that cannot be read, 255 the
+harness failed. The worst verdict of all histories decides.";
+
+/// Parses the value of `--initial`: `nil`, JSON, a number or keyword of EDN, or else a text without quotes.
+fn value(text: &str) -> Result<Value, String> {
+    if text == "nil" {
+        return Ok(Value::Nil);
+    }
+    match serde_json::from_str(text) {
+        Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()),
+        Ok(value) => Ok(value),
+        Err(_) if text.starts_with(':') => Ok(Value::Literal(text.to_owned())),
+        // An integer that JSON refuses, such as 007, is a text.
+        Err(_) if text.parse::<i64>().is_ok() => Ok(Value::Text(text.to_owned())),
+        Err(_) => Ok(Value::parse_number(text).unwrap_or_else(|| Value::Text(text.to_owned()))),
+    }
+}
+
+/// Parses the value of `--accounts`.
+fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
+    let names = text.split(',').map(|name| name.trim().trim_start_matches(':').to_owned());
+    let names: BTreeSet<String> = names.collect();
+    match text.parse() {
+        Ok(count @ 1..=1_000_000_u32) => Ok((0..count).map(|it| it.to_string()).collect()),
+        _ if names.len() > 1 && !names.contains("") => Ok(names),
+        _ => Err("expected a number from 1 to 1000000, or several names with commas between them"),
+    }
+}
+
+impl CheckArguments {
+    /// Returns the properties of `--property`.
+    pub(super) fn properties(&self) -> Vec<Property> {
+        self.named_properties.iter().map(|it| it.property).collect()
+    }
+
+    /// Whether the options ask for more than a saved result can give.
+    pub(super) fn needs_history(&self) -> bool {
+        self.named_properties.iter().any(|it| it.property.is_measurement())
+            || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
+    }
+
+    /// Returns an option that says what a history means, if one was given. For a run, its plan says that.
+    pub(super) fn interpreting_option(&self) -> Option<&'static str> {
+        let options = [
+            ("--model", self.model.is_some()),
+            ("--initial", self.initial.as_ref().is_some_and(|it| !it.is_nil())),
+            ("--failed-cas-observes", self.failed_cas_observes),
+            ("--conflicts", self.conflicts.is_some()),
+            ("--ignore-results", self.ignore_results),
+            ("--total", self.total.is_some()),
+            ("--accounts", self.accounts.is_some()),
+            ("--tuples", self.tuples == Tuples::Yes),
+        ];
+        options.into_iter().find_map(|(option, is_given)| is_given.then_some(option))
+    }
+
+    /// Returns `history` as the options ask to check it. The checkers of a plan get operations as recorded.
+    pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
+        if !has_plan {
+            history = history.with_standard_operations();
+        }
+        if self.ignore_results {
+            history = history.without_update_results();
+        }
+        match &self.initial {
+            Some(value) => history.starting_with(value),
+            None => history,
+        }
+    }
+
+    /// Returns an error if options contradict each other, or if one would have no effect.
+    pub(super) fn validate(&self) -> anyhow::Result<()> {
+        let beside = [
+            ("--certificate", &self.certificate),
+            ("--verify", &self.verify),
+            ("--export", &self.export),
+            ("--pictures", &self.pictures),
+        ];
+        for (option, path) in beside {
+            let is_alone = path.is_none() || self.histories.len() == 1;
+            anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
+        }
+        let files = beside.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
+        if let Some(file) = files.flat_map(std::path::absolute).duplicates().next() {
+            anyhow::bail!("two options name {}; give each a file of its own", file.display());
+        }
+        if self.snapshot.directory().is_some() {
+            let is_plain = !self.result.json && beside.iter().all(|it| it.1.is_none());
+            anyhow::ensure!(
+                is_plain,
+                "with a directory of snapshots, use --output json, and write no other files"
+            );
+        } else {
+            anyhow::ensure!(
+                !self.snapshot.is_given()
+                    || self.histories.len() == 1 && HistorySource::is_at(&self.histories[0]),
+                "for several histories, give --snapshot a directory, such as snapshots/"
+            );
+        }
+        // An option without effect is refused, because users would believe that it counts.
+        let asks =
+            |property: Property| self.named_properties.iter().any(|it| it.property == property);
+        let is_order_checked = asks(Property::Linearizability) || self.named_properties.is_empty();
+        for (option, is_given) in
+            [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
+        {
+            anyhow::ensure!(
+                is_order_checked || !is_given,
+                "{option} only affects linearizability: it needs -p linearizability"
+            );
+        }
+        anyhow::ensure!(
+            self.conflicts.is_none() || asks(Property::LostWrites) || asks(Property::Resurrection),
+            "--conflicts needs -p lost-writes or -p resurrection"
+        );
+        anyhow::ensure!(
+            self.bank().is_unknown()
+                || asks(Property::Bank)
+                || asks(Property::ConstantSum)
+                || self.named_properties.is_empty(),
+            BANK_OPTIONS_ERROR
+        );
+        if self.certificate.is_some() {
+            self.certified()?;
+        }
+        anyhow::ensure!(
+            self.quorum.is_none() || asks(Property::Staleness),
+            "--quorum only affects staleness: it needs -p staleness"
+        );
+        Ok(())
+    }
+
+    /// Returns the property for `--certificate`, if one was given.
+    pub(super) fn certified(&self) -> anyhow::Result<Option<Property>> {
+        let property = match self.named_properties[..] {
+            [] => return Ok(None),
+            [named] => named.property,
+            _ => anyhow::bail!("--certificate takes one property, and several were given"),
+        };
+        let is_listed = |it: &Property| it.is_certified() && !matches!(it, Property::Isolation(_));
+        let known: Vec<&str> = Property::all().filter(is_listed).map(Property::name).collect();
+        anyhow::ensure!(
+            property.is_certified(),
+            "no certificate exists for {property}, only for {} and isolation levels",
+            known.join(", ")
+        );
+        Ok(Some(property))
+    }
+
+    fn bank(&self) -> BankSetup {
+        let mut bank = BankSetup::default();
+        (bank.total, bank.accounts) = (self.total, self.accounts.clone());
+        bank
+    }
+
+    /// Returns the settings for the checkers.
+    pub(super) fn terms(&self, budget: &Budget) -> Terms {
+        let failed_cas = if self.failed_cas_observes {
+            FailedCas::ObservedDifference
+        } else {
+            FailedCas::DidNotHappen
+        };
+        Terms {
+            model: self.model,
+            failed_cas,
+            quorum: self.quorum,
+            is_initial_unknown: self.initial.is_none(),
+            budget: budget.clone(),
+            bank: self.bank(),
+            conflicts: self.conflicts.unwrap_or_default(),
+        }
+    }
+}
+
+fn conflicts_parser() -> impl TypedValueParser<Value = Conflicts> {
+    PossibleValuesParser::new(Conflicts::NAMES).try_map(|name| serde_json::from_value(name.into()))
+}

@@ -1,0 +1,70 @@
+//! `--export`: writes a history as EDN for Jepsen and Knossos, with one file for each key.
+
+use std::collections::HashSet;
+use std::fs::{self, File};
+use std::io::{BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use checker::{History, write_subhistory};
+use store_cli::OutputGuard;
+
+/// Largest length of a file name derived from a key, in bytes.
+const NAME_BYTES: usize = 100;
+
+/// Writes `history` to the file `path` if it has one key, else each key to a file in the directory `path`.
+pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Result<()> {
+    let keys = history.ledger().keys();
+    let name = path.display();
+    let is_directory = keys.len() > 1 || path.is_dir();
+    ensure!(
+        !is_directory || !path.is_file(),
+        "{name} is a file, and the history has {} keys: name a directory, which gets a file for each",
+        keys.len()
+    );
+    let mut taken = HashSet::new();
+    let files: Vec<_> = if is_directory {
+        keys.into_iter().map(|key| (key, file_of(key, path, &mut taken))).collect()
+    } else {
+        vec![(keys.first().copied().unwrap_or_default(), path.to_owned())]
+    };
+    // An earlier export cannot be told from a history of the user's, so only an equal one is replaced.
+    for (key, file) in &files {
+        guard.allow_only("--export", file, "an export of this history", || {
+            is_export(history, key, file)
+        })?;
+    }
+    if is_directory {
+        fs::create_dir_all(path).with_context(|| format!("failed to create {name}"))?;
+    }
+    files.iter().try_for_each(|(key, file)| write(history, key, file))
+}
+
+fn is_export(history: &History, key: &str, path: &Path) -> bool {
+    let mut text = Vec::new();
+    write_subhistory(history, Some(key).filter(|key| !key.is_empty()), &mut text).is_ok()
+        && fs::read(path).is_ok_and(|it| it == text)
+}
+
+/// Returns a file name for `key` that is not in `taken`, and adds it. Names that differ only in case are equal, because
+/// some file systems ignore case.
+fn file_of(key: &str, directory: &Path, taken: &mut HashSet<String>) -> PathBuf {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
+    let letter = |letter: char| if is_plain(letter) { letter } else { '-' };
+    let name: String = key.chars().map(letter).take(NAME_BYTES).collect();
+    let name = if name.is_empty() { "without-key".to_owned() } else { name };
+    let numbered = (2..).map(|number| format!("{name}-{number}"));
+    let mut names = std::iter::once(name.clone()).chain(numbered);
+    let free = names.find(|name| taken.insert(name.to_lowercase()));
+    directory.join(free.unwrap_or(name)).with_extension("edn")
+}
+
+fn write(history: &History, key: &str, path: &Path) -> Result<()> {
+    let name = path.display();
+    let file = File::create(path).with_context(|| format!("failed to create {name}"))?;
+    let mut out = BufWriter::new(file);
+    let key = Some(key).filter(|key| !key.is_empty());
+    write_subhistory(history, key, &mut out)
+        .and_then(|()| out.flush())
+        .with_context(|| format!("failed to write {name}"))
+}

@@ -1,0 +1,115 @@
+//! The result of `schism check` for one history.
+
+use std::path::Path;
+
+use checker::{FaultWindow, Finding, Gap, Ruling, Verdict, Waiver, WaiverSyntax};
+use results::known::KnownOutcome;
+use results::printable::one_line;
+use results::{Symptom, gaps};
+use serde::Serialize;
+
+use super::MESSAGE_CHARS;
+use super::selection::SelectedFindings;
+use crate::output::console::style;
+use crate::output::result::Reporter;
+
+/// The result for one history, as `--json` prints it.
+#[derive(Serialize)]
+pub(super) struct HistoryResult<'a> {
+    pub(super) history: &'a Path,
+    pub(super) verdict: Verdict,
+    pub(super) findings: Vec<Finding>,
+    /// The faults that the history names.
+    #[serde(skip)]
+    pub(super) faults: Vec<FaultWindow>,
+    /// The distinct failures, if the history was read.
+    #[serde(skip)]
+    pub(super) symptoms: Option<Vec<Symptom>>,
+    /// For each reason of an unknown verdict, its remedy and its waiver.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) remedies: Vec<String>,
+    /// What neither the options nor the plan ask for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) not_checked: Vec<String>,
+    /// How the findings match the known failures of a run.
+    #[serde(skip)]
+    pub(super) known: Option<KnownOutcome>,
+    /// What was repaired or skipped in its file.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) warnings: Vec<String>,
+    /// Why the history was not checked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) error: Option<String>,
+}
+
+impl HistoryResult<'_> {
+    /// Applies `waivers` to the findings, and derives the verdict from the rest.
+    pub(super) fn of<'a>(
+        history: &'a Path,
+        selected: SelectedFindings,
+        waivers: &[Waiver],
+    ) -> HistoryResult<'a> {
+        let SelectedFindings { mut findings, not_checked } = selected;
+        for finding in findings.as_mut_slice() {
+            finding.waive(waivers);
+        }
+        let ruling = Ruling::of_findings(&findings);
+        let needs_remedies = !ruling.is_violated && !findings.is_empty();
+        let undecided = if needs_remedies { &ruling.undecided[..] } else { &[] };
+        HistoryResult {
+            history,
+            verdict: ruling.verdict(),
+            findings,
+            faults: Vec::new(),
+            symptoms: None,
+            remedies: gaps::remedies(undecided, WaiverSyntax::Option),
+            known: None,
+            not_checked,
+            warnings: Vec::new(),
+            error: None,
+        }
+    }
+
+    /// Renders the path, the verdict, the findings and the gaps for a terminal.
+    pub(super) fn text(&self) -> String {
+        let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
+        let findings = results::findings_text(&self.findings, &self.faults, style());
+        let scope = Ruling::of(false, self.not_checked.iter().map(Gap::scope), &[]);
+        let scope = gaps::text(&scope, WaiverSyntax::Option, style());
+        format!("{path}\n{findings}{}{scope}", if scope.is_empty() { "" } else { "\n" })
+    }
+
+    /// Renders the result of `--verify`, whose first finding is named after the certificate's property.
+    pub(super) fn verification_text(&self) -> String {
+        let (path, verdict, property) =
+            (self.history.display(), self.verdict, &self.findings[0].checker);
+        let text = format!(
+            "The certificate is verified: {path} is {verdict} ({property}).\n{}",
+            self.gaps_text()
+        );
+        text.trim_end().to_owned()
+    }
+
+    /// Renders what is undecided or waived, for output that has no place for it.
+    pub(super) fn gaps_text(&self) -> String {
+        gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
+    }
+
+    pub(super) fn add_to(&self, reporter: &mut Reporter) {
+        // An unread file is no case, because no retry could clear that.
+        if let Some(error) = &self.error {
+            let call = &mut reporter.recorder.call;
+            let errors = call.error.take().into_iter().chain([secrets::mask(error)]);
+            call.error = Some(itertools::join(errors, "; "));
+            return;
+        }
+        let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
+        match &self.symptoms {
+            Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
+            None => case.explain_findings(&self.findings),
+        }
+        reporter.collect(&self.findings, self.known.as_ref(), false);
+        case.scope.not_checked.extend(self.not_checked.iter().cloned());
+        reporter.add(case);
+    }
+}

@@ -1,0 +1,107 @@
+//! `schism check`: checks recorded histories and renders their reports, without a cluster.
+
+mod arguments;
+mod certificate;
+mod examination;
+mod exporting;
+mod history_result;
+mod names;
+mod pictures;
+mod reading;
+mod selection;
+mod source;
+
+use std::path::{Path, PathBuf};
+
+use checker::{HistoryError, Verdict};
+use results::printable::one_line;
+use store_cli::{Failure, WRONG_USAGE};
+
+pub(crate) use self::arguments::CheckArguments;
+use self::history_result::HistoryResult;
+use self::selection::SelectedFindings;
+use self::source::HistorySource;
+use crate::output::console::{hold_text, print_error, print_text};
+use crate::output::failure::{exit_code, failure_text};
+use crate::output::result::Reporter;
+use crate::output::snapshot::FindingsOrigin;
+
+/// Largest number of characters of a path or an error that is printed.
+const MESSAGE_CHARS: usize = 2_000;
+
+/// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
+/// still checked, and the exit code is [`WRONG_USAGE`].
+pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
+    let histories = &arguments.histories;
+    arguments.result.without_json_flag().report("check", |reporter| {
+        arguments.validate().map_err(Failure::usage)?;
+        let Some(snapshots) = arguments.snapshot.directory() else {
+            let work = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
+            return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, work)(reporter);
+        };
+        snapshots.check_all(histories, HistorySource::is_at, reporter, |path, reporter| {
+            check_all(&[path.to_owned()], arguments, reporter)
+        })
+    })
+}
+
+fn check_all(
+    paths: &[PathBuf],
+    arguments: &CheckArguments,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    if arguments.snapshot.is_given() && !arguments.normalized && !arguments.result.json {
+        hold_text();
+    }
+    let mut all = Vec::new();
+    for path in paths {
+        let result = match examination::check_history(path, arguments) {
+            Ok(result) => result,
+            Err(failure) if failure.code == WRONG_USAGE => report_unreadable(path, &failure),
+            Err(failure) => return Err(failure),
+        };
+        if result.error.is_none() && !arguments.result.json {
+            print_result(&result, arguments)?;
+        }
+        result.add_to(reporter);
+        all.push(result);
+    }
+    if arguments.result.json {
+        print_text(&serde_json::to_string_pretty(&all).map_err(Failure::harness)?)?;
+    }
+    if all.iter().any(|result| result.error.is_some()) {
+        return Ok(WRONG_USAGE);
+    }
+    Ok(exit_code(Verdict::worst(all.iter().map(|result| result.verdict))))
+}
+
+fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Result<(), Failure> {
+    if arguments.verify.is_some() {
+        return print_text(&result.verification_text());
+    }
+    if !arguments.normalized {
+        return print_text(&result.text());
+    }
+    let gaps = result.gaps_text();
+    if !gaps.is_empty() {
+        print_error(gaps.trim_end());
+    }
+    let findings = results::NormalizedFindings::v1(&result.findings);
+    print_text(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)
+}
+
+/// Prints `failure`, and returns the result for a history that was not checked because of it.
+fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
+    let message = failure_text(failure);
+    // The error for a history quotes it, while that for a plan has several lines of its own.
+    if failure.error.is::<HistoryError>() {
+        print_error(&one_line(&message, MESSAGE_CHARS));
+    } else {
+        print_error(&message);
+    }
+    let error = message.strip_prefix("error: ").unwrap_or(&message).to_owned();
+    HistoryResult {
+        error: Some(error),
+        ..HistoryResult::of(path, SelectedFindings::default(), &[])
+    }
+}

@@ -1,0 +1,169 @@
+//! Reads a history from files or standard input, and measures the time and bytes.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, IsTerminal, Read};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use checker::{Format, History, HistoryError, Independent, Options, Order};
+
+use crate::output::console::print_error;
+use crate::output::profile;
+
+/// Interval at which progress is printed.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+
+/// An unoptimized build needs seconds for a history of this size. A compressed file may exceed only the second limit.
+const LARGE_BYTES: u64 = 10_000_000;
+const LARGE_OPERATIONS: usize = 50_000;
+
+/// The path that stands for standard input.
+const STANDARD_INPUT: &str = "-";
+
+/// Stands between concatenated files, so that each line belongs to one.
+const SEPARATOR: &[u8] = b"\n";
+
+/// A history, with the bytes and the time that reading it took.
+pub(super) struct TimedHistory {
+    pub(super) history: History,
+    pub(super) bytes: u64,
+    pub(super) took: Duration,
+}
+
+impl TimedHistory {
+    /// Returns the line for `--stats`:
+    /// `2000000 operations (167 MB) read in 0.240 s, checked in 0.130 s; at most 178 MB of memory`.
+    pub(super) fn stats(&self, checked: Duration) -> String {
+        let operations = self.history.ledger().entries().len();
+        let megabytes = self.bytes / 1_000_000;
+        let (read, checked) = (self.took.as_secs_f64(), checked.as_secs_f64());
+        let peak = peak_memory().map(|peak| format!("; at most {peak} MB of memory"));
+        let peak = peak.unwrap_or_default();
+        format!(
+            "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {checked:.3} s{peak}"
+        )
+    }
+}
+
+/// Returns the peak resident memory of this process in megabytes, if the kernel reports it.
+fn peak_memory() -> Option<u64> {
+    let kilobytes = procfs::process::Process::myself().ok()?.status().ok()?.vmhwm?;
+    Some(kilobytes * 1024 / 1_000_000)
+}
+
+/// [`read`] or [`sorted`].
+pub(super) type Reader = fn(&[PathBuf], Option<Format>, Independent) -> Result<TimedHistory>;
+
+/// Reads one history from the concatenated `files`. If `format` is `None`, it is detected.
+pub(super) fn read(
+    files: &[PathBuf],
+    format: Option<Format>,
+    independent: Independent,
+) -> Result<TimedHistory> {
+    let read = |order| read_in(order, files, format, independent);
+    let is_unsorted = |error: &anyhow::Error| {
+        matches!(error.downcast_ref::<HistoryError>(), Some(HistoryError::Order { .. }))
+    };
+    read(Order::Recorded).or_else(|error| {
+        let again =
+            if is_unsorted(&error) && can_repeat(files) { read(Order::Lines).ok() } else { None };
+        // Only times may be worse than the format allows.
+        again.filter(|reading| reading.history.times_go_back()).ok_or(error)
+    })
+}
+
+/// Reads a history again, with its events in the order of their times.
+pub(super) fn sorted(
+    files: &[PathBuf],
+    format: Option<Format>,
+    independent: Independent,
+) -> Result<TimedHistory> {
+    ensure!(can_repeat(files), "pass it as a file to check it in timestamp order as well");
+    read_in(Order::Times, files, format, independent)
+}
+
+/// Whether the files can be read more than once, unlike standard input.
+pub(super) fn can_repeat(files: &[PathBuf]) -> bool {
+    files.iter().all(|file| file.is_file())
+}
+
+/// Reads one history with its events in this order.
+fn read_in(
+    order: Order,
+    files: &[PathBuf],
+    format: Option<Format>,
+    independent: Independent,
+) -> Result<TimedHistory> {
+    let name = files.first().map_or_default(|file| file.display().to_string());
+    let start = Instant::now();
+    let mut counting = ProgressReader { source: open(files)?, bytes: 0, last_report: start };
+    let options = Options { format, name: Some(&name), independent, order };
+    let history = History::read(BufReader::with_capacity(1 << 16, &mut counting), &options)
+        .map_err(|error| locate(error, files))?;
+    if history.ledger().entries().len() > LARGE_OPERATIONS {
+        profile::warn_about_large_history();
+    }
+    Ok(TimedHistory { history, bytes: counting.bytes, took: start.elapsed() })
+}
+
+/// Names the file that has `error`, and converts its line in the concatenation to one of that file.
+fn locate(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error {
+    if let HistoryError::Read { line, .. }
+    | HistoryError::Syntax { line, .. }
+    | HistoryError::Truncated { line } = &mut error
+    {
+        while let [first, _, ..] = files
+            && let Some(lines) = count_lines(first).ok().filter(|lines| *lines < *line)
+        {
+            *line -= lines;
+            files = &files[1..];
+        }
+    }
+    anyhow::Error::new(error).context(format!("failed to read {} as a history", files[0].display()))
+}
+
+/// Returns how many lines `file` adds to a concatenation.
+fn count_lines(file: &Path) -> std::io::Result<usize> {
+    let mut lines = BufReader::new(File::open(file)?.chain(SEPARATOR)).split(b'\n');
+    lines.try_fold(0, |count, line| line.map(|_| count + 1))
+}
+
+pub(super) fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
+    let mut all: Option<Box<dyn Read>> = None;
+    for file in files {
+        let name = file.display().to_string();
+        let source: Box<dyn Read> = if name == STANDARD_INPUT {
+            Box::new(std::io::stdin().lock())
+        } else {
+            Box::new(File::open(file).with_context(|| format!("failed to open {name}"))?)
+        };
+        all = Some(match all {
+            Some(before) => Box::new(before.chain(SEPARATOR).chain(source)),
+            None => source,
+        });
+    }
+    all.context("a history has at least one file")
+}
+
+/// A reader that counts bytes, and prints its progress if standard error is a terminal.
+struct ProgressReader {
+    source: Box<dyn Read>,
+    bytes: u64,
+    last_report: Instant,
+}
+
+impl Read for ProgressReader {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        let read = self.source.read(buffer)?;
+        self.bytes += read as u64;
+        if self.bytes > LARGE_BYTES {
+            profile::warn_about_large_history();
+        }
+        if self.last_report.elapsed() > PROGRESS_INTERVAL && std::io::stderr().is_terminal() {
+            self.last_report = Instant::now();
+            print_error(&format!("… {} MB read", self.bytes / 1_000_000));
+        }
+        Ok(read)
+    }
+}

@@ -1,0 +1,197 @@
+//! Finds the history that a path names: a file, or the directory of a run of schism, Jepsen or etcd.
+//!
+//! ```text
+//! runs/smoke/latest/              history.jsonl, plan.yaml        schism run
+//! store/NAME/TIME/                history.edn, test.jepsen        Jepsen
+//! REPORT/                         client-1/operations.json, …     the robustness tests of etcd
+//! ```
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, bail, ensure};
+use results::RunDirectory;
+use store_cli::Failure;
+use walkdir::{DirEntry, WalkDir};
+
+use crate::options::reproduction::{Reproduction, UnpackLocation};
+
+/// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
+const SEARCH_DEPTH: usize = 3;
+
+/// The files of a history.
+pub(super) struct HistorySource {
+    /// The files, whose events belong to one history.
+    pub(super) files: Vec<PathBuf>,
+    /// The run or crash state, if the history was recorded by schism.
+    pub(super) run: Option<Reproduction>,
+    /// The other files of an etcd report's clients.
+    pub(super) unread: Vec<PathBuf>,
+}
+
+impl HistorySource {
+    /// Finds the history that `path` names.
+    pub(super) fn at(path: &Path) -> Result<HistorySource> {
+        if !path.is_dir() && !Reproduction::is_at(path) {
+            return Ok(HistorySource {
+                unread: rest_of_report(path)?,
+                ..HistorySource::file(path.to_owned())
+            });
+        }
+        // The directory of a suite holds many runs, and a link to the newest.
+        let latest = path.join("latest");
+        match HistorySource::in_directory(path)? {
+            Some(source) => Ok(source),
+            None if latest.is_dir() => {
+                HistorySource::in_directory(&latest)?.map_or_else(|| none(path), Ok)
+            }
+            None => none(path),
+        }
+    }
+
+    /// Whether `path` is a file or a run, and not a directory of histories. A history's name alone makes no run.
+    pub(super) fn is_at(path: &Path) -> bool {
+        let of_jepsen = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
+        !path.is_dir()
+            || Reproduction::is_at(path)
+            || of_jepsen.iter().any(|it| path.join(it).exists())
+            || client_files(path).iter().any(|it| is_operations(it))
+            || path.join("latest").is_symlink()
+    }
+
+    /// Whether `file` is named like the operations or watches of an etcd client, perhaps compressed.
+    pub(super) fn has_events(file: &Path) -> bool {
+        [file, &file.with_extension("")].iter().any(|it| is_operations(it) || is_watches(it))
+    }
+
+    fn file(path: PathBuf) -> HistorySource {
+        HistorySource { files: vec![path], run: None, unread: Vec::new() }
+    }
+
+    fn of_schism(path: &Path) -> Result<HistorySource, Failure> {
+        let run = Reproduction::open(path, UnpackLocation::Temporarily)?;
+        run.screen()?;
+        let history = run.directory()?.history();
+        Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })
+    }
+
+    fn in_directory(path: &Path) -> Result<Option<HistorySource>> {
+        if Reproduction::is_at(path) || RunDirectory::open(path)?.history().exists() {
+            let source = HistorySource::of_schism(path).map_err(|failure| failure.error)?;
+            // The user may have compressed the history.
+            if source.files[0].exists() || of_jepsen(path).is_none() {
+                return Ok(Some(source));
+            }
+        }
+        if let Some(history) = of_jepsen(path) {
+            return Ok(Some(HistorySource::file(history)));
+        }
+        if let Some(binary) =
+            ["test.jepsen", "test.fressian"].iter().find(|name| path.join(name).exists())
+        {
+            let path = path.display();
+            bail!(
+                "{path} holds a Jepsen run only as {binary}, which is binary. In a REPL \
+                    of that test, (jepsen.store/write-history! (jepsen.store/test \
+                    \"{path}\")) writes history.edn beside it"
+            );
+        }
+        let (mut files, mut unread): (Vec<_>, _) = client_files(path)
+            .into_iter()
+            .partition(|file| is_operations(file) || is_watches(file));
+        // etcd writes this file only for a client that has watched.
+        let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
+        unread.extend(files.extract_if(.., |file| is_watches(file) && is_empty(file)));
+        // Other clients have read what this one wrote.
+        if let Some(file) = unread.iter().find(|it| is_operations(&it.with_extension(""))) {
+            ensure!(
+                files.contains(&file.with_extension("")),
+                "{} has the operations of a client, and is not read: unpack it first",
+                file.display()
+            );
+        }
+        // The first object decides the format.
+        files.sort_by_key(|file| is_watches(file));
+        let has_operations = files.iter().any(|file| is_operations(file));
+        Ok(has_operations.then_some(HistorySource { files, run: None, unread }))
+    }
+}
+
+/// Returns the history of a Jepsen run in `path`, compressed or not. A run that was killed has only its log.
+fn of_jepsen(path: &Path) -> Option<PathBuf> {
+    let names = ["history.edn", "history.jsonl", "history.json", "history.txt", "jepsen.log"];
+    let packed =
+        |name: &str| ["", ".gz", ".zst"].map(|packing| path.join(format!("{name}{packing}")));
+    names.into_iter().flat_map(packed).find(|file| file.exists())
+}
+
+fn none(path: &Path) -> Result<HistorySource> {
+    let runs = runs_inside(path);
+    let name = path.display();
+    match &runs[..] {
+        [] => bail!("{name} is not a run directory: it has no history"),
+        [run] => bail!("{name} has no history, but holds a run that has one: {}", run.display()),
+        [first, .., last] => bail!(
+            "{name} has no history, but holds {} runs; name the ones to check, from {} to {}",
+            runs.len(),
+            first.display(),
+            last.display()
+        ),
+    }
+}
+
+/// Returns the run directories inside `path`, sorted, down to [`SEARCH_DEPTH`].
+fn runs_inside(path: &Path) -> Vec<PathBuf> {
+    let walk = WalkDir::new(path).min_depth(1).max_depth(SEARCH_DEPTH).sort_by_file_name();
+    // Links, such as `latest`, lead to runs that are found anyway.
+    let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
+    let mut runs = Vec::new();
+    while let Some(entry) = walk.next() {
+        if let Ok(directory) = entry.map(DirEntry::into_path)
+            && matches!(HistorySource::in_directory(&directory), Ok(Some(_)))
+        {
+            runs.push(directory);
+            walk.skip_current_dir();
+        }
+    }
+    runs
+}
+
+/// Returns the files of all clients in a report of etcd's robustness tests.
+fn client_files(report: &Path) -> Vec<PathBuf> {
+    let list =
+        |path: PathBuf| std::fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
+    let mut files: Vec<_> =
+        list(report.to_owned()).filter(|path| is_client(path)).flat_map(list).collect();
+    files.sort();
+    files
+}
+
+fn is_operations(file: &Path) -> bool {
+    file.ends_with("operations.json")
+}
+
+fn is_watches(file: &Path) -> bool {
+    file.ends_with("watch.json")
+}
+
+fn is_client(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("client-"))
+}
+
+/// Returns the other files of the etcd report that `path` belongs to, if it does. Fails if they have
+/// operations, whose values would seem to come from nowhere.
+fn rest_of_report(path: &Path) -> Result<Vec<PathBuf>> {
+    let whole = std::path::absolute(path)?;
+    let client = whole.parent().filter(|client| is_client(client));
+    let report = client.and_then(Path::parent).filter(|_| is_operations(path) || is_watches(path));
+    let Some(report) = report else { return Ok(Vec::new()) };
+    let mut rest = client_files(report);
+    rest.retain(|file| *file != whole);
+    ensure!(
+        !rest.iter().any(|file| is_operations(file)),
+        "{} has the operations of only one client: check the whole report, {}",
+        path.display(),
+        path.ancestors().nth(2).filter(|given| given.is_dir()).unwrap_or(report).display()
+    );
+    Ok(rest)
+}

@@ -1,0 +1,130 @@
+//! Runs an enumeration with a live run for each crash state, and prints its results.
+
+use std::time::Instant;
+
+use checker::Verdict;
+use results::batch::{Run, Scope};
+use store_cli::Failure;
+
+use super::CrashPointsArguments;
+use crate::faults::crash_point::{CrashKind, CrashPoint};
+use crate::options::execution::conclude;
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_name;
+use crate::output::result::Reporter;
+use crate::plan::Plan;
+use crate::plan::suite::Suite;
+use crate::trials::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
+use crate::trials::{Outcome, kinds};
+
+/// Enumerates the crash points for each seed, and prints the results.
+pub(super) fn enumerate(
+    arguments: &CrashPointsArguments,
+    suite: &Suite,
+    enumeration: &Enumeration,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    let (begun, mut tally) = (Instant::now(), Tally::default());
+    let mut result = Ok(());
+    for seed in arguments.execution.seeds().iter() {
+        print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
+        result = enumeration.execute(&Plan::resolve(suite.clone(), seed), &mut tally);
+        if result.is_err() || tally.verdict() == Verdict::Invalid {
+            break;
+        }
+    }
+    let verdict =
+        if result.is_ok() { tally.verdict() } else { tally.verdict().max(Verdict::Unknown) };
+    if let Some(worst) = tally.worst() {
+        let mut scope = enumeration.executor.scope();
+        // Attempts that were repeated do not count.
+        scope.not_checked = tally.not_checked().into_iter().cloned().collect();
+        if suite.faults[0].options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::Kill))
+        {
+            scope.not_checked.push(
+                "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
+            );
+        }
+        add_cases(&tally, &suite.suite, scope.clone(), reporter);
+        print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
+        let known = tally.known();
+        // The enumeration ends at its first unlisted violation.
+        reporter.collect(&worst.outcome.findings, known.as_ref(), verdict != Verdict::Valid);
+        for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
+            print_text(style().wrap("", &line).trim_end())?;
+        }
+        let has_known = known.is_some_and(|it| it.occurred().next().is_some());
+        let verdict = if has_known { Verdict::Invalid } else { verdict };
+        let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+        let states: usize = tally.trials.iter().map(|it| it.states).sum();
+        print_text(&format!(
+            "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
+            begun.elapsed()
+        ))?;
+        if worst.outcome.conclusion() != Verdict::Valid {
+            print_trial(worst)?;
+        }
+    }
+    match result {
+        Err(error) if verdict == Verdict::Invalid || error.is::<NoOperations>() => {
+            print_error(&format!("stopped early: {error:#}"));
+            Ok(exit_code(verdict))
+        }
+        result => conclude(verdict, result),
+    }
+}
+
+/// Adds a case for each point that failed, and one for the enumeration.
+fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
+    for Trial { fault, outcome, .. } in &tally.trials {
+        if outcome.conclusion() != Verdict::Valid {
+            let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
+            case.explain_symptoms(&outcome.unlisted(), &outcome.symptoms);
+            reporter.add(Run {
+                directory: Some(outcome.directory.clone()),
+                repeat: replay_command(outcome),
+                ..case
+            });
+        }
+    }
+    scope.checked.push(format!(
+        "{} of {} crash points",
+        tally.trials.len(),
+        tally.seen.values().sum::<u64>()
+    ));
+    let mut case = reporter.table(suite, &tally.table(), scope);
+    case.set_known(tally.known().as_ref());
+    reporter.add(case);
+}
+
+fn replay_command(outcome: &Outcome) -> String {
+    format!("{} replay {}", command_name(), results::shell_word(&outcome.directory))
+}
+
+fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
+    print_text(&format!("Point   {}", fault.description))?;
+    for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
+        print_text(&format!("        {name}: {text}"))?;
+    }
+    for kind in kinds(&outcome.findings) {
+        print_text(&format!("Anomaly {kind}"))?;
+    }
+    // An anomaly without operations, such as a crash or an outage, quotes the server.
+    let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
+    for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
+        print_text(style().wrap("        ", &anomaly.because).trim_end())?;
+    }
+    for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
+        print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
+        print_text(
+            results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
+                .trim(),
+        )?;
+    }
+    if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
+        print_text(entries.trim_end())?;
+    }
+    print_text(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
+    print_text(&format!("Repeat  {}", replay_command(outcome)))
+}

@@ -1,0 +1,310 @@
+//! `schism crash-points`: checks the states that a crash at each file operation can leave.
+
+mod live;
+mod recorded;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::{Args, ValueEnum};
+use crash::{Commands, Fault, Options, SubjectSpec};
+use sandbox::disk::recording::Model;
+use store_cli::Failure;
+
+pub(crate) use self::recorded::worker;
+use crate::cluster::network_mode::NetworkMode;
+use crate::faults::crash_point::{CrashKind, CrashPoint, CrashPointSpec};
+use crate::options::crash_sandbox::enter_sandbox;
+use crate::options::execution::ExecutorOptions;
+use crate::options::input::{load_suite, suite_text};
+use crate::options::waive::WaiveOption;
+use crate::output::console::print_error;
+use crate::output::invocation::command_name;
+use crate::output::result::{Reporter, ResultOptions, SnapshotForm};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::plan::Plan;
+use crate::plan::fault::{AtOnce, FaultSpec, FilePattern};
+use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
+use crate::plan::words::duration_or_seconds;
+use crate::trials::crash_points::live::Enumeration;
+use crate::trials::crash_points::server::needs_live_runs;
+
+const AFTER_HELP: &str = "\
+Commands and single servers are recorded once, and checked on the states that a crash can leave.
+The states up to --depth come first. Unless that is given as 1, a fixed number of deeper
+and random states follows. With --time-limit, the search goes on until then.
+A cluster gets a live run for each state, until one fails.
+A suite's first `crash-point` supplies the nodes, files and defaults. Other faults are left out.
+
+Examples:
+  schism crash-points --workload './insert $DATA' --check './verify $DATA $OUTPUT'
+  schism crash-points suite.yaml --model posix --time-limit 10m
+  schism crash-points suite.yaml -- ./compact '{{ip}}:{{port}}'
+
+Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one was not decided.";
+
+const DEFAULT_DEPTH: u64 = 2;
+/// A workload repeats its operations, whereas each one of a command may matter.
+const COMMAND_DEPTH: u64 = 100;
+/// Lets an acknowledgement that does not wait for an fsync overtake it.
+const FSYNC_DELAY: Duration = Duration::from_millis(5);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum CrashMethod {
+    /// SIGKILL, which loses no write
+    Kill,
+    /// Changes without an fsync are lost, torn or reordered
+    PowerLoss,
+    /// One fsync fails; then a restart with the page cache intact, or evicted
+    FsyncError,
+    /// One block is corrupted; an error is correct, and wrong data is not
+    Corruption,
+}
+
+/// Arguments of `schism crash-points`
+#[derive(Debug, Args)]
+#[command(after_help = AFTER_HELP, mut_arg("jobs", |it| it.default_value("auto")))]
+#[command(mut_arg("seeds", |it| it.default_value("1")))]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
+pub(crate) struct CrashPointsArguments {
+    /// A file with `workload` and `check` commands, or a suite with an external target
+    #[arg(required_unless_present_any = ["workload", "check"], conflicts_with_all = ["workload", "check"])]
+    suite: Option<String>,
+    /// A script that changes the directory $DATA, and prints a line for each durable change
+    #[arg(long, value_name = "SCRIPT", requires = "check")]
+    workload: Option<String>,
+    /// A script that fails unless $DATA has what the file $OUTPUT acknowledges
+    #[arg(long, value_name = "SCRIPT", requires = "workload")]
+    check: Option<String>,
+    /// Enumerate the operations during this command, such as a compaction
+    #[arg(last = true)]
+    command: Vec<String>,
+    /// Crash the recovery of every required state; in live runs, only the recovery
+    #[arg(long, conflicts_with = "command")]
+    recovery: bool,
+    /// What goes wrong [default: the suite's, else power-loss]
+    #[arg(long, value_name = "KIND", value_enum)]
+    by: Option<CrashMethod>,
+    /// Guarantees of the file system; under posix, only a directory's fsync makes names durable
+    #[arg(long, value_parser = ["ext4", "posix"], default_value = "ext4")]
+    model: String,
+    /// Any sector of an append can be lost, even in a new block
+    #[arg(long)]
+    append_holes: bool,
+    /// Failures before the first acknowledgement leave the verdict valid
+    #[arg(long)]
+    accept_first_start_failures: bool,
+    /// The check need not notice the loss of an acknowledged change
+    #[arg(long)]
+    consistency_only: bool,
+    /// Skip the second recording, in which gdb takes the call stacks of each cause
+    #[arg(long)]
+    no_call_stacks: bool,
+    /// Give each state a live run, also for a single server
+    #[arg(long)]
+    live: bool,
+    /// Largest size of the recorded file operations
+    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    trace_limit: u64,
+    /// Points to check of each kind [default: 2 and a sample; in live runs 5; with a command 100]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
+    depth: Option<u64>,
+    /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    window: Option<Duration>,
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    /// Directory for the reports and the failing states
+    #[arg(
+        long,
+        value_name = "DIR",
+        default_value = "runs/crash-points",
+        conflicts_with = "results"
+    )]
+    runs: PathBuf,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
+}
+
+impl CrashPointsArguments {
+    fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
+        let depth =
+            self.depth.unwrap_or(if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH })
+                as usize;
+        Options {
+            suite: name.to_owned(),
+            fault: match (self.by, spec.by) {
+                (Some(CrashMethod::FsyncError), _) => Fault::FsyncError,
+                (Some(CrashMethod::Corruption), _) => Fault::Corruption,
+                (Some(CrashMethod::Kill), _) | (None, Some(CrashKind::Kill)) => Fault::Kill,
+                _ => Fault::PowerLoss,
+            },
+            model: Model { posix: self.model == "posix", append_holes: self.append_holes },
+            pattern: FilePattern::new(spec.operations.clone(), spec.files.clone()),
+            depth,
+            is_depth_required: self.depth.is_some() || self.recovery,
+            recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
+            has_extra_states: self.depth.is_none_or(|it| it >= DEFAULT_DEPTH)
+                || self.execution.time_limit.is_some(),
+            has_call_stacks: !self.no_call_stacks,
+            accepts_first_start: self.accept_first_start_failures,
+            known_failures: Vec::new(),
+            waivers: self.waive.waivers.clone(),
+            jobs: std::thread::available_parallelism().map_or(1, usize::from),
+            limit_bytes: self.trace_limit << 20,
+            fsync_delay: spec.hold.max(FSYNC_DELAY),
+            home,
+            replay_command: format!("{} replay", command_name()),
+        }
+    }
+
+    /// Returns the suite with one `crash-point` as its only fault, and that fault.
+    fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
+        let mut suite = load_suite(name)?;
+        suite.waive.extend_from_slice(&self.waive.waivers);
+        let own = suite.faults.drain(..).find_map(|fault| fault.options::<CrashPoint>().cloned());
+        let lasting = Duration::from_secs(2);
+        let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
+        spec.prefer_rare = false;
+        if self.recovery || !self.command.is_empty() {
+            (spec.recovery, spec.run) = (self.recovery, self.command.clone());
+        }
+        spec.by = self
+            .by
+            .map(|it| if it == CrashMethod::Kill { CrashKind::Kill } else { CrashKind::PowerLoss })
+            .or(spec.by)
+            .or(Some(CrashKind::PowerLoss));
+        spec.lasting = self.window.unwrap_or(spec.lasting);
+        (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
+        suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
+        (suite.faults, suite.found_by) = (vec![FaultSpec::new::<CrashPoint>(spec.clone())], None);
+        // A crash may come at any time, so the files of the first start need their fsync too.
+        suite.cluster.settle.get_or_insert(false);
+        suite.must_recover = suite.expects_recovery();
+        validate(&suite).map_err(Failure::usage)?;
+        Ok((suite, spec))
+    }
+}
+
+/// Runs the subcommand.
+pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
+    arguments.result.report(
+        "crash-points",
+        arguments
+            .snapshot
+            .with_comparison(FindingsOrigin::Live, |reporter| test(arguments, reporter)),
+    )
+}
+
+fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    if arguments.snapshot.snapshot_form == Some(SnapshotForm::Full) {
+        return Err(Failure::usage(anyhow!("the snapshot of a search is always an outline")));
+    }
+    if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
+        return test_commands(
+            arguments,
+            Commands::new(workload.clone(), check.clone()),
+            "the commands",
+            reporter,
+        );
+    }
+    let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
+    match suite_text(name) {
+        Ok(text) if Commands::is_in(&text) => {
+            crate::plan::references::register(Some(name), &text);
+            let commands = Commands::parse(&text)
+                .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
+            known_failures::validate_without_server(&commands.known_failures)
+                .map_err(|error| Failure::usage(SuiteError::meaning(name, &text, error)))?;
+            test_commands(arguments, commands, name, reporter)
+        }
+        _ => test_server(arguments, name, reporter),
+    }
+}
+
+fn test_commands(
+    arguments: &CrashPointsArguments,
+    mut commands: Commands,
+    name: &str,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
+        return Err(Failure::usage(anyhow!(
+            "--live, --window and a command after `--` need a suite with a server"
+        )));
+    }
+    if arguments.by == Some(CrashMethod::Corruption) && commands.corruption_exit_code.is_none() {
+        return Err(Failure::usage(anyhow!(
+            "--by corruption must tell a clear error from wrong data. Let the check exit with a code of its own when the \
+             program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
+        )));
+    }
+    let mut options = arguments.options(
+        commands.suite.as_deref().unwrap_or(name),
+        &CrashPointSpec::default(),
+        reporter.home(&arguments.runs)?,
+    );
+    commands.consistency_only |= arguments.consistency_only;
+    options.accepts_first_start |= commands.accept_first_start_failures;
+    options.known_failures.clone_from(&commands.known_failures);
+    options.waivers.extend_from_slice(&commands.waive);
+    enter_sandbox(None)?;
+    let executor = arguments.execution.executor(NetworkMode::default())?;
+    options.jobs = executor.jobs.unwrap_or(options.jobs);
+    let code = recorded::search(arguments, &executor, options, reporter, &|seed| {
+        Ok(SubjectSpec::Commands(commands.clone(), seed))
+    })?;
+    Ok(code.expect("only servers need live runs"))
+}
+
+fn test_server(
+    arguments: &CrashPointsArguments,
+    name: &str,
+    reporter: &mut Reporter,
+) -> Result<u8, Failure> {
+    if arguments.consistency_only {
+        return Err(Failure::usage(anyhow!(
+            "--consistency-only is for commands; a server is checked by the workloads of its suite"
+        )));
+    }
+    let (suite, spec) = arguments.load_suite(name)?;
+    let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
+    options.accepts_first_start |= suite.accept_first_start_failures;
+    options.known_failures.clone_from(&suite.known_failures);
+    options.waivers.clone_from(&suite.waive);
+    options.model.append_holes |= suite.cluster.append_holes == Some(true);
+    let live_reason =
+        if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
+    if live_reason.is_none() {
+        enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
+    }
+    let executor = arguments.execution.executor(NetworkMode::default())?;
+    // A server spends part of each check waiting.
+    options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
+    let (model, home) = (options.model, options.home.clone());
+    let subject = |seed| {
+        Ok(SubjectSpec::Server(crate::plan::references::to_yaml(&Plan::resolve(
+            suite.clone(),
+            seed,
+        ))?))
+    };
+    if live_reason.is_none()
+        && let Some(code) = recorded::search(arguments, &executor, options, reporter, &subject)?
+    {
+        return Ok(code);
+    }
+    let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
+    if matches!(arguments.by, Some(CrashMethod::FsyncError | CrashMethod::Corruption)) {
+        return Err(Failure::usage(anyhow!(
+            "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"
+        )));
+    }
+    print_error(&format!("each crash state gets a live run, because {reason}"));
+    let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
+    live::enumerate(arguments, &suite, &Enumeration { depth, model, home, executor }, reporter)
+}

@@ -1,0 +1,64 @@
+//! Runs a search over a recording, and serves as a worker.
+
+use anyhow::Result;
+use checker::Verdict;
+use crash::{Monitor, Options, Search, SubjectSpec};
+use store_cli::Failure;
+
+use super::CrashPointsArguments;
+use crate::options::crash_sandbox::failure;
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::result::Reporter;
+use crate::trials::crash_points::server;
+use crate::trials::executor::{Executor, Stop};
+
+/// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
+pub(super) fn search(
+    arguments: &CrashPointsArguments,
+    executor: &Executor,
+    options: Options,
+    reporter: &mut Reporter,
+    subject: &dyn Fn(u64) -> Result<SubjectSpec>,
+) -> Result<Option<u8>, Failure> {
+    let (seeds, home) = (arguments.execution.seeds(), options.home.clone());
+    let time_limit =
+        arguments.execution.time_limit.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
+    let run = || {
+        let search = Search::new(options, executor)?;
+        for seed in seeds.iter() {
+            let was_stopped = executor.is_stopped();
+            search.run(&subject(seed)?, seed, time_limit)?;
+            if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
+                break;
+            }
+        }
+        search.finish()
+    };
+    let report = match run() {
+        Err(error) if error.is::<crash::NeedsLiveRuns>() => {
+            print_error(&format!("note: {error}"));
+            return Ok(None);
+        }
+        result => result.map_err(failure)?,
+    };
+    reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
+    report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
+    print_text(&format!(
+        "\n{}Report  {}",
+        report.text(style()),
+        home.join("report.html").display()
+    ))?;
+    match (report.conclusion(), executor.stopped()) {
+        (Verdict::Valid | Verdict::Unknown, Some((Stop::Signal, _))) => {
+            Err(Failure::harness(Stop::Signal))
+        }
+        (verdict, _) => Ok(Some(exit_code(verdict))),
+    }
+}
+
+/// Runs the hidden command of a worker.
+pub(crate) fn worker() -> Result<u8, Failure> {
+    crash::serve(server::open).map(|()| 0).map_err(failure)
+}

@@ -1,0 +1,217 @@
+//! `schism explore` and `swarm`: search for bugs with random runs.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow, ensure};
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
+use store_cli::Failure;
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::execution::ExecutorOptions;
+use crate::options::input::{load_suite, seed};
+use crate::options::waive::WaiveOption;
+use crate::output::console::{print_error, print_text, style};
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_name;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::suite::NODES_MAX;
+use crate::trials::batch::Shard;
+use crate::trials::explore::space::{Space, fault_kinds};
+use crate::trials::explore::{Explorer, State, lock};
+
+/// A drawn cluster may have a spare node besides these.
+const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
+
+const DEFAULT_RUNS: &str = "runs/explore";
+
+const SEEDS_HELP: &str = "Execute only these of the runs that --seed generates: a count such as 20, or a range such as 101..120";
+
+const EXAMPLES: &str = "\
+Each run is short and random, often a mutation of an earlier one that reached a rare coverage mark.
+Each bug is reproduced, shrunk and reported once. A suite keeps its servers, keyspaces and properties.
+
+Examples:
+  schism explore --time-limit 1h                   the bundled store: 1 to 7 nodes, any N, R and W
+  schism explore --bug ack-one-short --fail-fast   see a planted bug found
+  schism explore etcd --nodes 3,5                  the faults of a suite, in other combinations
+  schism explore mine.yaml --fault kill,power-loss
+  schism explore --resume runs/explore/latest --time-limit 30m
+  schism explore etcd --seed 1 --shard 2/4 --results shards/2
+
+Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no fault took effect),
+254 wrong usage, 255 the harness failed or was interrupted before a bug was found.";
+
+/// Arguments of `schism explore`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("auto")))]
+#[command(mut_arg("seeds", |it| it.help(SEEDS_HELP)))]
+#[command(mut_arg("time_limit", |it| it.default_value("10m")))]
+pub(crate) struct ExploreArguments {
+    /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
+    #[arg(value_name = "SUITE")]
+    suites: Vec<String>,
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    #[command(flatten)]
+    waive: WaiveOption,
+    /// Resume the exploration in this directory; relative paths in its suites start at the working directory
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug"])]
+    resume: Option<PathBuf>,
+    /// Do only this part of the runs, such as 2/4, in a new directory; `schism merge` unites the parts
+    #[arg(long, value_name = "M/N")]
+    shard: Option<Shard>,
+    /// Random seed; generated if omitted, and always printed
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Numbers of nodes from 1 to 49, separated by commas [default: the suite's, else 1 to 7]
+    #[arg(long, value_name = "COUNT", value_delimiter = ',', value_parser = RangedU64ValueParser::<usize>::from(NODE_COUNTS))]
+    nodes: Vec<usize>,
+    /// Kinds of faults that the servers must survive, separated by commas [default: the suite's, else all]
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = fault_parser())]
+    fault: Vec<String>,
+    /// Plant this bug in the bundled store (see `schism bugs`)
+    #[arg(long, value_name = "NAME")]
+    bug: Option<store::Bug>,
+    /// Stop at the first new bug, without shrinking it
+    #[arg(long)]
+    fail_fast: bool,
+    /// Directory for explorations; each gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_RUNS, conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Explores until the time is up, and prints what was found.
+pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
+    arguments.result.report("explore", |reporter| search(arguments, reporter))
+}
+
+fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    store_cli::require_planted_bugs(arguments.bug.is_some())?;
+    let (home, _lock, mut state) = match (&arguments.resume, arguments.shard) {
+        (Some(base), Some(shard)) => begin_shard(base, shard, arguments, reporter)?,
+        (Some(home), None) => {
+            let resumed = resume(home, arguments).map_err(Failure::usage)?;
+            reporter.record_in(&resumed.0)?;
+            resumed
+        }
+        (None, _) => create_exploration(arguments, reporter)?,
+    };
+    let part = state.begin_call(arguments.execution.seeds);
+    reporter.recorder.set_exploration(part).map_err(Failure::harness)?;
+    let page = home.join("report.html");
+    let explorer = Explorer {
+        home,
+        seeds: arguments.execution.seeds,
+        fail_fast: arguments.fail_fast,
+        command: command_name(),
+        executor: arguments
+            .execution
+            .executor(arguments.network_mode)?
+            .with_waivers(&arguments.waive.waivers),
+        report: print_error,
+    };
+    print_error(&format!(
+        "explore {}\nseed    {}\npage    {}",
+        state.results.name,
+        state.results.seed,
+        page.display()
+    ));
+    let ended = explorer.execute(&mut state);
+    let results = state.results;
+    results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
+    print_text(&format!(
+        "\n{}{}\nReport  {}\nResume  {}",
+        results.scope.text(style()),
+        results.text(style()),
+        page.display(),
+        results.resume
+    ))?;
+    match ended {
+        Err(error) if results.bugs.is_empty() => return Err(Failure::harness(error)),
+        Err(error) => print_error(&format!("stopped early: {error:#}")),
+        Ok(()) => {}
+    }
+    Ok(exit_code(results.conclusion()))
+}
+
+/// Also accepts `delay`, as `sweep` names its `impair`.
+fn fault_parser() -> impl TypedValueParser<Value = String> {
+    let values = fault_kinds()
+        .into_iter()
+        .map(PossibleValue::new)
+        .chain([PossibleValue::new("delay").hide(true)]);
+    PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
+}
+
+fn stored_kind(name: &str) -> String {
+    crate::plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
+}
+
+/// Creates the directory of a new exploration. Returns it with its lock and its state.
+fn create_exploration(
+    arguments: &ExploreArguments,
+    reporter: &mut Reporter,
+) -> Result<(PathBuf, File, State), Failure> {
+    if arguments.shard.is_some() && arguments.seed.is_none() {
+        let why =
+            "--shard needs --seed or --resume, because each shard would generate a different seed";
+        return Err(Failure::usage(anyhow!(why)));
+    }
+    let space = Space {
+        suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
+        nodes: arguments.nodes.clone(),
+        faults: arguments.fault.iter().map(|it| stored_kind(it)).collect(),
+        bug: arguments.bug,
+        lacks_fuse: !sandbox::disk::has_fuse(),
+    };
+    space.validate().map_err(Failure::usage)?;
+    let home = reporter.home(&arguments.runs)?;
+    let lock = lock(&home).map_err(Failure::usage)?;
+    Ok((home, lock, State::new(space, seed(arguments.seed)?, arguments.shard)))
+}
+
+/// Creates the directory of a shard that continues the exploration in `base`.
+fn begin_shard(
+    base: &Path,
+    shard: Shard,
+    arguments: &ExploreArguments,
+    reporter: &mut Reporter,
+) -> Result<(PathBuf, File, State), Failure> {
+    let (base, state) = load(base).map_err(Failure::usage)?;
+    let home = reporter.home(&arguments.runs)?;
+    let lock = lock(&home).map_err(Failure::usage)?;
+    let state = state.into_shard(shard, &base, &home).map_err(Failure::usage)?;
+    Ok((home, lock, state))
+}
+
+fn resume(home: &Path, arguments: &ExploreArguments) -> anyhow::Result<(PathBuf, File, State)> {
+    ensure!(
+        arguments.runs == Path::new(DEFAULT_RUNS),
+        "--resume goes on in its directory, so --runs needs --shard"
+    );
+    let home = locate(home)?;
+    let lock = lock(&home)?;
+    let (home, state) = load(&home)?;
+    Ok((home, lock, state))
+}
+
+fn load(home: &Path) -> anyhow::Result<(PathBuf, State)> {
+    let home = locate(home)?;
+    let state = State::load(&home).context("there is no exploration to resume")?;
+    Ok((home, state))
+}
+
+/// Returns the exploration at `path`, which may also be the result that holds it.
+fn locate(path: &Path) -> anyhow::Result<PathBuf> {
+    let inner = path.join("explore");
+    let home = if inner.join(State::FILE).exists() { &inner } else { path };
+    // The link `latest` may name another exploration before this one ends.
+    home.canonicalize().with_context(|| format!("failed to open {}", home.display()))
+}

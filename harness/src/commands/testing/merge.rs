@@ -1,0 +1,111 @@
+//! `schism merge`: joins the results of shards and of different commands, and writes the reports of the whole.
+//!
+//! A part that cannot be read does not stop the others from being reported, because they may hold a violation.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use clap::Args;
+use store_cli::Failure;
+
+use crate::output::console::print_error;
+use crate::output::github;
+use crate::output::invocation::{command_name, default_runs};
+use crate::output::result::{ResultOptions, conclusion_code};
+use crate::output::withhold::protect_results;
+use crate::run::pipeline::without_repeated_causes;
+use crate::trials::batch::{Record, claim, records};
+use crate::trials::explore::Parts;
+use crate::trials::home;
+
+const EXAMPLES: &str = "\
+If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.
+Explorations of the same suites are united in explore/, from which `schism explore --resume` continues.
+
+Example:
+  schism run smoke --seeds 20 --shard 1/2 --results shards/1
+  schism run smoke --seeds 20 --shard 2/2 --results shards/2
+  schism bench --thresholds p99=20ms --results shards/bench
+  schism merge shards --results merged
+
+Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or a time limit skipped it,
+254 no record was found, 255 a shard is missing, corrupted or interrupted, or the harness failed in a run.";
+
+/// Arguments of `schism merge`
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct MergeArguments {
+    /// Directories with the results, at any depth
+    #[arg(required = true, value_name = "DIR")]
+    directories: Vec<PathBuf>,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Joins all records in the directories, and prints the result.
+pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
+    let mut whole = Record { merged: true, ..Record::default() };
+    let mut explorations = Parts::default();
+    for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
+        let beside = file
+            .iter()
+            .filter_map(|it| it.parent())
+            .flat_map(|it| explorations.add(&Path::new(".").join(it)));
+        let errors: Vec<_> = beside.map(Err).collect();
+        for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
+            whole.join(part.unwrap_or_else(|error| {
+                let why = format!("Not merged: {}.", without_repeated_causes(&error));
+                Record { unread: vec![why], ..Record::default() }
+            }));
+        }
+    }
+    if whole.calls.is_empty() {
+        return Err(Failure::usage(anyhow!(
+            "there is nothing to merge\n{}",
+            whole.unread.join("\n")
+        )));
+    }
+    let options = &arguments.result;
+    let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
+    let _lock = claim(&directory).map_err(Failure::usage)?;
+    match explorations.unite(&directory, &command_name()) {
+        Ok(united) => united.into_iter().for_each(|it| whole.add_exploration(it)),
+        Err(error) => {
+            whole.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
+        }
+    }
+    for home in whole.explorations.iter().map(|it| &it.home) {
+        protect_results(home, &default_runs(), options.include_secrets)?;
+    }
+    whole.save(&directory, |_| true).map_err(Failure::harness)?;
+    if options.results.is_none() {
+        results::mark_as_latest(&directory).map_err(Failure::harness)?;
+    }
+    let report = whole.report();
+    let code = conclusion_code(report.conclusion);
+    for united in &whole.explorations {
+        print_error(&format!("Exploration  {}", united.home.join("report.html").display()));
+    }
+    github::publish_result(&report);
+    report.runs.iter().for_each(|run| options.output().run_ended(run));
+    options.output().conclude(&whole, &report, Some(&directory), code).map(|()| code)
+}
+
+/// Returns the records in and below `directory`. If there is none, that is the one error.
+fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
+    let found = records(directory).and_then(|files| {
+        let (shown, name) = (directory.display(), Record::FILE);
+        ensure!(
+            !files.is_empty(),
+            "{shown} has no {name}, which the option `--results DIR` writes"
+        );
+        Ok(files)
+    });
+    found.map_or_else(|error| vec![Err(error)], |files| files.into_iter().map(Ok).collect())
+}
+
+fn read(file: &Path) -> Result<Record> {
+    let parsed =
+        || Record::parse(&String::from_utf8(decoding::read(file)?)?, file.parent().unwrap_or(file));
+    parsed().with_context(|| format!("failed to read {}", file.display()))
+}

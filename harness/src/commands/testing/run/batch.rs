@@ -1,0 +1,194 @@
+//! `schism run` with several suites or seeds: a batch of runs with one set of reports.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use clap::Args;
+use results::batch::Run;
+use store_cli::Failure;
+
+use super::options::RunOptions;
+use crate::options::execution::ExecutorOptions;
+use crate::options::input::seed;
+use crate::options::preflight;
+use crate::output::console::print_error;
+use crate::output::failure::failure_text;
+use crate::output::github;
+use crate::output::invocation::command_name;
+use crate::output::result::{Reporter, ResultFormat};
+use crate::output::snapshot::SnapshotDirectory;
+use crate::output::terminal::Terminal;
+use crate::run::pipeline::setup;
+use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
+use crate::trials::{Seeds, home};
+
+/// The options of `schism run` that make a batch.
+#[derive(Debug, Default, PartialEq, Args)]
+#[command(next_help_heading = "Batches (several suites, or any option from here on)")]
+pub(super) struct BatchArguments {
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    /// Do only this part of the runs, such as 2/4; `schism merge` joins the parts
+    #[arg(long, value_name = "M/N")]
+    shard: Option<Shard>,
+    /// Stop at the first run that is invalid, or in which the harness fails
+    #[arg(long)]
+    fail_fast: bool,
+    /// Repeat a run up to this often while it is unknown because of the test or the machine; it is listed as flaky
+    #[arg(long, value_name = "COUNT")]
+    retries: Option<u8>,
+    /// Which run directories to keep [default: failed]
+    #[arg(long, value_enum)]
+    keep: Option<Keep>,
+}
+
+/// Runs a batch. Its record decides the exit code.
+pub(super) fn run(
+    arguments: &RunOptions,
+    options: &BatchArguments,
+    snapshots: Option<SnapshotDirectory<'_>>,
+    output: ResultFormat,
+    reporter: &mut Reporter,
+) -> Result<(), Failure> {
+    if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
+        return Err(Failure::usage(anyhow!("a directory of snapshots needs --seeds or --seed")));
+    }
+    let suites = members(arguments)?;
+    let selection = selection(arguments, options, &suites)?;
+    let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
+    suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
+    let mut executor =
+        options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
+    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
+    for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
+        setup::announce(suite, suite.may_cut_links(), &Terminal);
+        // A host carries one node at a time.
+        executor.jobs = Some(1);
+    }
+    let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
+    let retries = options.retries.unwrap_or(0);
+    executor.measures_load = retries > 0;
+    let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
+    let ended = Cell::new(0);
+    let review = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
+    let result = batch.execute(&mut reporter.recorder, &review, &|event| {
+        print_progress(&batch, &event, &ended);
+        output.event(&batch, &event);
+    });
+    result.map_err(Failure::harness)?;
+    let Selection { suites, seeds, shard, .. } = &batch.selection;
+    if let Some(snapshots) =
+        snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
+    {
+        for suite in suites {
+            snapshots
+                .leftover_runs(suite, seeds.iter())?
+                .into_iter()
+                .for_each(|run| reporter.add(run));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the directory of `--results`, or claims a new one below `runs`.
+fn directory(recorder: &mut Recorder, runs: &Path) -> anyhow::Result<PathBuf> {
+    if let Some(requested) = recorder.claimed() {
+        return Ok(requested.to_owned());
+    }
+    let directory = home(&runs.join("batch"));
+    recorder.claim(&directory)?;
+    results::mark_as_latest(&directory)?;
+    Ok(directory)
+}
+
+/// Prints what the batch will do, and then a line for each run that ends.
+fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
+    let Selection { suites, seeds, shard, .. } = &batch.selection;
+    match *event {
+        Event::Started(runs) => {
+            let shard =
+                if *shard == Shard::WHOLE { String::new() } else { format!(" in shard {shard}") };
+            print_error(&format!("suites   {}\nseeds    {seeds}", itertools::join(suites, ", ")));
+            print_error(&format!("runs     {runs}{shard}\nresults  {}", batch.directory.display()));
+        }
+        Event::RunStarted(_) => {}
+        Event::RunEnded(run) => {
+            ended.update(|count| count + 1);
+            let planned = batch.selection.runs().count().to_string();
+            let width = planned.len();
+            print_error(&format!("[{:>width$}/{planned}] {}", ended.get(), run.line()));
+            if !run.status.is_success() {
+                run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
+            }
+        }
+    }
+}
+
+fn selection(
+    arguments: &RunOptions,
+    options: &BatchArguments,
+    suites: &BTreeMap<String, Member>,
+) -> Result<Selection, Failure> {
+    let (seeds, shard) = (options.execution.seeds, options.shard);
+    if arguments.plan_only {
+        return Err(Failure::usage(anyhow!(
+            "--plan-only takes one suite, and no option of a batch"
+        )));
+    }
+    if shard.is_some() && seeds.is_none() && arguments.seed.is_none() {
+        let why =
+            "--shard needs --seeds or --seed, because each shard would generate a different seed";
+        return Err(Failure::usage(anyhow!(why)));
+    }
+    let seeds = seeds.map_or_else(|| seed(arguments.seed).map(Seeds::only), Ok)?;
+    let selection = Selection {
+        suites: suites.keys().cloned().collect(),
+        seeds,
+        shard: shard.unwrap_or(Shard::WHOLE),
+        variables: arguments.variables.values(),
+    };
+    selection.validate().map_err(Failure::usage)?;
+    Ok(selection)
+}
+
+/// Loads all suites. Prints every error but the last, which it returns.
+fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> {
+    let (mut members, mut sources) = (BTreeMap::<String, Member>::new(), BTreeMap::new());
+    let mut failures = Vec::new();
+    for source in &arguments.suites {
+        match member(source, arguments) {
+            Err(failure) => failures.push(failure),
+            Ok(member) => {
+                let name = member.suite.suite.clone();
+                let first = *sources.entry(name.clone()).or_insert(source);
+                // Patterns that overlap name a suite twice, which is no error.
+                if members.get(&name).is_some_and(|known| known.suite != member.suite) {
+                    failures.push(Failure::usage(anyhow!(
+                        "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
+                    )));
+                }
+                members.entry(name).or_insert(member);
+            }
+        }
+    }
+    let last = failures.pop();
+    for failure in &failures {
+        print_error(&failure_text(failure));
+        github::publish_failure(failure);
+    }
+    last.map_or(Ok(members), Err)
+}
+
+fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
+    let suite = arguments.load(source)?;
+    preflight::check(&suite, arguments.network_mode)?;
+    let quoted = results::shell_word(source) + &arguments.variables.words();
+    let control = if arguments.is_control { " --control" } else { "" };
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
+    let record = if arguments.record { " --record" } else { "" };
+    let command =
+        format!("{} run {quoted}{control}{record}{network_mode}{checkers}", command_name());
+    Ok(Member { suite, file: github::suite_file(source), command })
+}

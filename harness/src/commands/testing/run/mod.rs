@@ -1,0 +1,145 @@
+//! `schism run` and `demo`: run a suite, and check its history.
+//!
+//! Usage errors are reported before the first namespace is created.
+
+mod batch;
+mod options;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use results::shell_word;
+use store_cli::Failure;
+
+use self::batch::BatchArguments;
+use self::options::RunOptions;
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::input::seed;
+use crate::options::preflight;
+use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
+use crate::output::console::{hold_text, print_text, print_verbatim};
+use crate::output::invocation::{command_name, runs_option};
+use crate::output::result::{Reporter, ResultOptions};
+use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::output::terminal::Terminal;
+use crate::output::{github, help};
+use crate::plan::Plan;
+use crate::run::pipeline::setup;
+
+/// Arguments of `schism run`
+#[derive(Debug, Default, Args)]
+#[command(after_help = help::fault_summary())]
+pub(crate) struct RunArguments {
+    #[command(flatten)]
+    options: RunOptions,
+    #[command(flatten)]
+    batch: BatchArguments,
+    #[command(flatten)]
+    result: ResultOptions,
+    #[command(flatten)]
+    snapshot: SnapshotOptions,
+}
+
+/// Arguments of `schism demo`
+#[derive(Debug, Args)]
+pub(crate) struct DemoArguments {
+    /// Random seed; generated if omitted
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Directory for runs
+    #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    result: ResultOptions,
+}
+
+/// Runs a suite or a batch.
+pub(crate) fn run(
+    RunArguments { options, batch, result, snapshot }: &RunArguments,
+) -> Result<u8, Failure> {
+    let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
+    match &options.suites[..] {
+        _ if let Some(snapshots) = snapshot.directory() => result.report("run", |reporter| {
+            batch::run(options, batch, Some(snapshots), result.output(), reporter).map(|()| 0)
+        }),
+        suites if snapshot.is_given() => result.report(
+            "run",
+            snapshot.with_comparison(FindingsOrigin::Live, |reporter| match suites {
+                [source] if *batch == BatchArguments::default() && !options.plan_only => {
+                    hold_text();
+                    run_one(source, options, reporter)
+                }
+                _ => Err(Failure::usage(anyhow::anyhow!(
+                    "for a batch, give --snapshot a directory, such as snapshots/"
+                ))),
+            }),
+        ),
+        [source] if is_single && options.plan_only => {
+            print_plan(source, options).inspect_err(github::publish_failure)
+        }
+        [source] if is_single => {
+            result.report("run", |reporter| run_one(source, options, reporter))
+        }
+        _ => result.report("run", |reporter| {
+            batch::run(options, batch, None, result.output(), reporter).map(|()| 0)
+        }),
+    }
+}
+
+fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
+    let suite = arguments.load(source)?;
+    preflight::check(&suite, arguments.network_mode)?;
+    Ok(Plan::resolve(suite, seed(arguments.seed)?))
+}
+
+fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
+    let plan = resolve(source, arguments)?;
+    setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
+    print_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
+}
+
+/// Runs a suite in this process.
+fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let plan = resolve(source, arguments)?;
+    let seed = plan.seed;
+    let (command, runs) = (command_name(), runs_option(&arguments.runs));
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
+    let control = if arguments.is_control { " --control" } else { "" };
+    let pcap = if arguments.pcap { " --pcap" } else { "" };
+    let record = if arguments.record { " --record" } else { "" };
+    let suite = shell_word(source) + &arguments.variables.words() + &arguments.waive.words();
+    let repeat = format!(
+        "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
+    );
+    let directory = create_directory(&plan, &arguments.runs, reporter)?;
+    let result = execute(
+        &plan,
+        &directory,
+        arguments.network_mode,
+        arguments.record,
+        &repeat,
+        arguments.checkers,
+    );
+    let status = reporter.add_run(directory.path(), source);
+    result.map(|code| with_known_failures(code, status))
+}
+
+/// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.
+pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
+    let options = RunOptions {
+        seed: arguments.seed,
+        runs: arguments.runs.clone(),
+        network_mode: arguments.network_mode,
+        ..RunOptions::default()
+    };
+    arguments.result.report("demo", |reporter| {
+        print_text(
+            "One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.",
+        )?;
+        print_text("Clients are expected to read values that were overwritten long before.\n")?;
+        run_one("stale-reads", &options, reporter)
+    })
+}

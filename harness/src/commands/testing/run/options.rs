@@ -1,0 +1,90 @@
+//! The options of `schism run` that apply to a single run and to a batch.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use store_cli::Failure;
+
+use crate::cluster::network_mode::NetworkMode;
+use crate::options::check::CheckerOptions;
+use crate::options::input::load_suite_with;
+use crate::options::preflight;
+use crate::options::variables::VariableOptions;
+use crate::options::waive::WaiveOption;
+use crate::output::invocation::default_runs;
+use crate::plan::suite::Suite;
+
+#[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
+pub(crate) struct RunOptions {
+    /// Suite files, or names of embedded suites
+    #[arg(value_name = "SUITE", default_value = "smoke")]
+    pub(super) suites: Vec<String>,
+    /// Random seed; generated if omitted, and always printed
+    #[arg(long, value_parser = one_seed, conflicts_with = "seeds")]
+    pub(super) seed: Option<u64>,
+    /// Directory for runs; each run gets a directory of its own below it
+    #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
+    pub(super) runs: PathBuf,
+    /// Do a control run: disable the suite's planted bug; the run must then be valid
+    #[arg(long = "control")]
+    pub(super) is_control: bool,
+    #[command(flatten)]
+    pub(super) variables: VariableOptions,
+    /// Print the plan, and start nothing
+    #[arg(long, visible_alias = "dry-run")]
+    pub(super) plan_only: bool,
+    /// Capture the traffic of each node, in pcap/ of the run directory
+    #[arg(long)]
+    pub(super) pcap: bool,
+    /// Run in QEMU, and keep a recording for `replay --exact`
+    #[arg(long, conflicts_with = "plan_only")]
+    pub(super) record: bool,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    pub(super) network_mode: NetworkMode,
+    #[command(flatten)]
+    pub(super) checkers: CheckerOptions,
+    #[command(flatten)]
+    pub(super) waive: WaiveOption,
+}
+
+impl RunOptions {
+    /// Loads the suite `source`, without its bug if that is asked for.
+    pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
+        let mut suite = load_suite_with(source, &self.variables.values())?;
+        suite.pcap |= self.pcap;
+        suite.waive.extend_from_slice(&self.waive.waivers);
+        if self.record {
+            preflight::check_recordable(&suite)?;
+        }
+        if self.is_control && suite.bug.is_none() {
+            let message =
+                anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
+            return Err(Failure::usage(message));
+        }
+        Ok(if self.is_control { suite.healthy() } else { suite })
+    }
+}
+
+impl Default for RunOptions {
+    fn default() -> RunOptions {
+        RunOptions {
+            suites: vec!["smoke".to_owned()],
+            seed: None,
+            runs: default_runs(),
+            is_control: false,
+            variables: VariableOptions::default(),
+            plan_only: false,
+            pcap: false,
+            record: false,
+            network_mode: NetworkMode::default(),
+            checkers: CheckerOptions::default(),
+            waive: WaiveOption::default(),
+        }
+    }
+}
+
+fn one_seed(text: &str) -> Result<u64, &'static str> {
+    text.parse().map_err(|_| "a seed is a non-negative integer; for several, use --seeds 1..20")
+}

@@ -1,0 +1,109 @@
+//! Writes the first suite for a Compose file, for `schism init --compose` and `schism run compose.yaml`.
+
+mod draft;
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use compose::survey::{Subject, Survey, neighbouring_override};
+use results::shell_word;
+use serde_json::{Value, json};
+
+pub(crate) use self::draft::draft;
+use self::draft::flow;
+use crate::output::console::print_error;
+use crate::plan::suite::Suite;
+
+/// Whether `text` is a Compose file.
+pub(crate) fn is_in(text: &str) -> bool {
+    // Only Compose can parse its tags, such as `!reset`.
+    let has_key = |key: &str| {
+        text.lines().any(|line| {
+            line.split_once(':')
+                .is_some_and(|(head, _)| head.trim_end().trim_matches(['"', '\'']) == key)
+        })
+    };
+    let is_saved =
+        || serde_json::from_str::<Value>(text).is_ok_and(|it| it["services"].is_object());
+    !has_key("suite") && (has_key("services") || has_key("include") || is_saved())
+}
+
+/// Returns the suite for a file that has a workload of its own.
+pub(crate) fn default_suite(file: &str) -> Result<Suite> {
+    let (survey, init) = (survey(file)?, format!("schism init --compose {}", shell_word(file)));
+    if let Some(refusal) = survey.refusals.first() {
+        bail!("{file}: {refusal}. `{init}` writes a suite that leaves the service out");
+    }
+    if !survey.has_tests() {
+        let missing = survey
+            .project
+            .open_images()
+            .err()
+            .map(|it| format!(" Not all images could be searched: {it}."));
+        bail!(
+            "{file} has no workload, so a run would check nothing: no service has a name such as `workload` or `client`, \
+             or has tests in /opt/antithesis/test/v1.{}\n`{init}` writes a suite with a client. If a service \
+             does test the others, name it there as `compose.workload`",
+            missing.unwrap_or_default()
+        );
+    }
+    Ok(Suite::parse(file, &draft(&survey, &Subject::OwnTests, "")?)?)
+}
+
+/// Reads only `file`, as `docker compose --file` does.
+pub(crate) fn survey(file: &str) -> Result<Survey> {
+    if let Some(other) = neighbouring_override(file) {
+        print_error(&format!(
+            "warning: {other} is not merged; `schism init --compose` writes a suite that lists it"
+        ));
+    }
+    survey_with_overrides(file, Vec::new())
+}
+
+pub(crate) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
+    let survey = Survey::with_overrides(file, overrides).with_context(|| file.to_owned())?;
+    ensure!(
+        !survey.project.nodes().is_empty(),
+        "{file}: no service is left to inject faults into. {}",
+        survey.refusals.join("; ")
+    );
+    Ok(survey)
+}
+
+/// Returns the start of a suite: its name, and its target without a client.
+pub(crate) fn cluster_text(survey: &Survey) -> Result<String> {
+    let options = &survey.options;
+    let mut text = format!(
+        "suite: {}\ncluster:\n  target:\n    compose:\n      file: {}\n",
+        json!(suite_name(&options.file)),
+        json!(options.file)
+    );
+    for (key, services, comment) in [
+        ("overrides", &options.overrides, "merged over the file, as by `docker compose up`"),
+        ("servers", &options.servers, "clients connect to these"),
+        ("workload", &options.workload, "these test the others, and get no faults"),
+        ("jobs", &options.jobs, "these must exit with code 0 before the test"),
+        ("no-faults", &options.no_faults, "these run undisturbed"),
+        ("may-exit", &options.may_exit, "these may exit, because their policy restarts them"),
+        ("without", &options.without, &survey.refusals.join("; ").replace('\n', " ")),
+    ] {
+        if !services.is_empty() {
+            writeln!(text, "      {key}: {} # {comment}", flow(&json!(services)))?;
+        }
+    }
+    let restarted = survey.restarted_services();
+    if options.may_exit.is_empty() && !restarted.is_empty() {
+        let comment = "if these exit on purpose, and count on their restart policy";
+        writeln!(text, "      # may-exit: {} # {comment}", flow(&json!(restarted)))?;
+    }
+    Ok(text)
+}
+
+fn suite_name(file: &str) -> String {
+    Path::new(file)
+        .file_stem()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .replace(|it: char| !it.is_ascii_alphanumeric(), "-")
+}

@@ -1,0 +1,96 @@
+//! The options of every command that makes many runs. A command sets its own defaults with `mut_arg`.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use anyhow::Result;
+use checker::Verdict;
+use clap::Args;
+use store_cli::Failure;
+
+use super::check::CheckerOptions;
+use crate::cluster::network_mode::NetworkMode;
+use crate::output::console::print_error;
+use crate::output::failure::exit_code;
+use crate::plan::words::duration_or_seconds;
+use crate::trials::Seeds;
+use crate::trials::executor::{Executor, Stop};
+
+/// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
+const GRACE: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Default, PartialEq, Args)]
+pub(crate) struct ExecutorOptions {
+    /// Seeds to run: a range such as 101..120, both ends included, or a count such as 20 for 1..20
+    #[arg(long, value_name = "SEEDS")]
+    pub(crate) seeds: Option<Seeds>,
+    /// Concurrent runs, or `auto` to follow the CPU load; too many delay the nodes
+    #[arg(long, value_name = "COUNT", value_parser = jobs)]
+    jobs: Option<Jobs>,
+    /// Stop after this time, such as 90s or 20m; unfinished runs never count as valid
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
+    pub(crate) time_limit: Option<Duration>,
+}
+
+/// `None` stands for `auto`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Jobs(Option<usize>);
+
+fn jobs(text: &str) -> Result<Jobs, &'static str> {
+    match text.parse::<NonZeroU16>() {
+        Ok(count) => Ok(Jobs(Some(count.get().into()))),
+        Err(_) if text == "auto" => Ok(Jobs(None)),
+        Err(_) => Err("expected a number from 1 to 65535, or `auto`"),
+    }
+}
+
+impl ExecutorOptions {
+    /// *Requires* a default for `--seeds`.
+    pub(crate) fn seeds(&self) -> Seeds {
+        self.seeds.expect("the command sets a default")
+    }
+
+    /// Returns an executor that kills the runs that it stops.
+    pub(crate) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
+        let jobs = self.jobs.and_then(|jobs| jobs.0);
+        Executor::new(jobs, self.time_limit, network_mode.words()).map_err(Failure::harness)
+    }
+
+    /// Returns an executor whose stopped runs still check what they have recorded.
+    pub(crate) fn graceful_executor(
+        &self,
+        network_mode: NetworkMode,
+        checkers: CheckerOptions,
+    ) -> Result<Executor, Failure> {
+        let mut executor = self.executor(network_mode)?;
+        executor.options.extend(checkers.words().split_whitespace().map(str::to_owned));
+        executor.grace = checkers.time_budget().saturating_add(GRACE);
+        Ok(executor)
+    }
+}
+
+/// Returns the exit code for the `verdict` on the runs that ended. At the time limit it is unknown at best.
+pub(crate) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
+    match result {
+        Ok(()) => Ok(exit_code(verdict)),
+        Err(error) if error.downcast_ref() == Some(&Stop::TimeLimit) => {
+            print_error(&format!("stopped early: {error}"));
+            Ok(exit_code(verdict.max(Verdict::Unknown)))
+        }
+        Err(error) => Err(Failure::harness(error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn valid_runs_before_a_stop_give_no_valid_verdict() {
+        let code =
+            |verdict, stop: Stop| conclude(verdict, Err(stop.into())).unwrap_or_else(|it| it.code);
+        assert_eq!(code(Verdict::Valid, Stop::TimeLimit), 2);
+        assert_eq!(code(Verdict::Invalid, Stop::TimeLimit), 1);
+        assert_eq!(code(Verdict::Valid, Stop::Signal), 255);
+    }
+}

@@ -1,0 +1,97 @@
+//! Loads the suites, plans and seeds that a command line names.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use rand::TryRng;
+use store_cli::Failure;
+
+use super::compose;
+use crate::plan::Plan;
+use crate::plan::bench::Benchmark;
+use crate::plan::suite::variables::Values;
+use crate::plan::suite::{Embedded, Suite, SuiteError, store_options};
+
+/// Returns the text of an embedded suite or of a file.
+pub(crate) fn suite_text(name: &str) -> Result<String> {
+    match Embedded::named(name) {
+        Some(embedded) => Ok(embedded.text.to_owned()),
+        None => decoding::read_text(Path::new(name))
+            .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
+    }
+}
+
+/// Reads a plan from a file.
+pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
+    let shown = path.display().to_string();
+    let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
+    let text = match decoding::read_text(path) {
+        Err(_) if Embedded::named(&shown).is_some() => return Err(is_suite()),
+        text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
+    };
+    Plan::parse(&shown, &text).map_err(|error| match Suite::parse(&shown, &text) {
+        Ok(_) => is_suite(),
+        Err(_) => Failure::usage(error),
+    })
+}
+
+pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
+    load_suite_with(name, &Values::new())
+}
+
+/// Loads a suite with `values` in place of the defaults of its variables.
+pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Failure> {
+    let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
+    let is_plan = |what: &str| {
+        Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
+    };
+    if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
+        return Err(is_plan("run directory"));
+    }
+    let text = embedded
+        .map_or_else(|| decoding::read_text(Path::new(name)), Ok)
+        .with_context(|| {
+            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
+            format!(
+                "failed to read the suite {name} (a file, or one of the embedded suites: {})",
+                known.join(", ")
+            )
+        })
+        .map_err(Failure::usage)?;
+    if compose::is_in(&text) {
+        if !values.is_empty() {
+            return Err(Failure::usage(anyhow::anyhow!(
+                "--set needs a suite, but {name} is a Compose file"
+            )));
+        }
+        return compose::default_suite(name).map_err(Failure::usage);
+    }
+    let parsed = Suite::parse_with(name, &text, values).and_then(|suite| {
+        let checked = store_options::refuse_ignored(&text, &suite.cluster);
+        checked.map(|()| suite).map_err(|error| SuiteError::meaning(name, &text, error))
+    });
+    // No context is added, because a `SuiteError` names the file and shows the line itself.
+    if text.len() > yaml::BYTES_MAX / 8 {
+        // Trying a large file as a plan and as a benchmark too would delay its refusal.
+        return parsed.map_err(Failure::usage);
+    }
+    parsed.map_err(|error| match Plan::parse(name, &text) {
+        Ok(_) => is_plan("plan"),
+        Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
+        }
+        Err(_) if Benchmark::is_in(&text) => {
+            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
+        }
+        Err(_) => Failure::usage(error),
+    })
+}
+
+pub(crate) fn seed(requested: Option<u64>) -> Result<u64, Failure> {
+    if let Some(seed) = requested {
+        return Ok(seed);
+    }
+    // 32 bits keep the seed short enough to type.
+    let random = rand::rngs::SysRng.try_next_u32().context("failed to generate a seed");
+    Ok(u64::from(random.map_err(Failure::harness)?))
+}

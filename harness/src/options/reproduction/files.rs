@@ -1,0 +1,61 @@
+//! Lists the files that a reproduction needs on another machine.
+
+use std::path::PathBuf;
+
+use results::Bundle;
+use results::artifact::Screen;
+use store_cli::Failure;
+use vm::Recording;
+
+use super::{Reproduction, ReproductionKind, missing_state};
+
+impl Reproduction {
+    /// Returns the name of its bundle: `SUITE-SEED`, and for a crash state `SUITE-SEED-cause-N`.
+    pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
+        let (suite, seed) = self.suite_and_seed()?;
+        let name = format!("{}-{seed}", suite.replace('/', "-"));
+        let ReproductionKind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
+        Ok(format!("{name}-{}", state.directory.file_name().unwrap_or_default().display()))
+    }
+
+    /// Learns the secrets that its test had.
+    pub(crate) fn screen(&self) -> Result<Screen, Failure> {
+        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
+            secrets::add_env_file(&state.working_directory.join(".env"));
+        }
+        let _entered = self.enter()?;
+        Screen::new(&self.path).map_err(Failure::usage)
+    }
+
+    /// Collects its files, and the absolute paths `includes`. A recording is large, and needs `with_recording`.
+    pub(crate) fn files(
+        &self,
+        includes: &[PathBuf],
+        with_recording: bool,
+    ) -> Result<Bundle, Failure> {
+        let directory = self.directory()?;
+        let mut bundle = match &self.kind {
+            ReproductionKind::Plan | ReproductionKind::Recording => {
+                Bundle::collect(&directory, includes).map_err(Failure::usage)?
+            }
+            ReproductionKind::CrashState(None) => return Err(missing_state()),
+            ReproductionKind::CrashState(Some(_)) if with_recording => {
+                return Err(Failure::usage(anyhow::anyhow!(
+                    "a crash state replays without --recording"
+                )));
+            }
+            ReproductionKind::CrashState(Some(state)) => {
+                let (suite, _) = self.suite_and_seed()?;
+                state.bundle(&directory, &suite, includes).map_err(Failure::usage)?
+            }
+        };
+        if with_recording {
+            Recording::open(&self.path)
+                .and_then(|it| it.add_to(&mut bundle))
+                .map_err(Failure::usage)?;
+        } else if let ReproductionKind::Recording = self.kind {
+            bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
+        }
+        Ok(bundle)
+    }
+}

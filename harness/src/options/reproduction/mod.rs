@@ -1,0 +1,197 @@
+//! What `replay`, `report`, `check`, `shrink` and `bundle` take: a plan, a crash state or a recording.
+//!
+//! Each may be a directory, an unpacked bundle or an archive.
+
+mod files;
+mod open;
+mod recheck;
+
+use std::env;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use checker::{Finding, Verdict};
+use crash::{SavedState, SubjectSpec};
+use results::artifact::complete_copy;
+use results::{Bundle, RunDirectory, shell_word};
+use store_cli::Failure;
+use tempfile::TempDir;
+
+pub(crate) use self::open::UnpackLocation;
+use super::input::read_plan;
+use crate::output::invocation::command_name;
+use crate::output::result::Reporter;
+use crate::plan::Plan;
+
+pub(crate) struct Reproduction {
+    pub(crate) kind: ReproductionKind,
+    /// A plan file, or the directory of a run or crash state.
+    pub(crate) path: PathBuf,
+    /// The top of its unpacked bundle.
+    bundle: Option<PathBuf>,
+    /// Removes an unpacked archive when dropped.
+    _temporary: Option<TempDir>,
+}
+
+pub(crate) enum ReproductionKind {
+    /// A plan, alone or with its run. A replay repeats its faults.
+    Plan,
+    /// The files that a crash has left. A replay starts the program on a copy. `None` if its bundle lacks them.
+    CrashState(Option<Box<SavedState>>),
+    /// A run that can also be replayed instruction by instruction.
+    Recording,
+}
+
+/// Restores the current directory when dropped.
+pub(crate) struct DirectoryGuard(PathBuf);
+
+impl DirectoryGuard {
+    fn new(directory: &Path) -> Result<DirectoryGuard, Failure> {
+        let previous = env::current_dir().map_err(Failure::usage)?;
+        env::set_current_dir(directory)
+            .with_context(|| format!("failed to enter {}", directory.display()))
+            .map_err(Failure::usage)?;
+        secrets::add_env_file(".env".as_ref());
+        Ok(DirectoryGuard(previous))
+    }
+}
+
+impl Drop for DirectoryGuard {
+    fn drop(&mut self) {
+        let _ = env::set_current_dir(&self.0);
+    }
+}
+
+impl Reproduction {
+    /// Returns the directory with the results. A plan alone has none.
+    pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
+        if self.path.is_file() {
+            let path = shell_word(&self.path);
+            return Err(Failure::usage(anyhow!(
+                "{path} is no run, crash state or bundle; if it is a plan, `schism replay {path}` runs it"
+            )));
+        }
+        RunDirectory::open(&self.path).map_err(Failure::usage)
+    }
+
+    pub(crate) fn plan_file(&self) -> PathBuf {
+        RunDirectory::open(&self.path)
+            .map_or_else(|_| self.path.clone(), |run| Bundle::plan_of(&run))
+    }
+
+    pub(crate) fn plan(&self) -> Result<Plan, Failure> {
+        // A plan is valid only where the directories that it names exist.
+        let _entered = self.enter()?;
+        let file = self.plan_file();
+        read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
+    }
+
+    /// Returns the plan for checking its history. Relative paths may also start where the run did.
+    pub(crate) fn recorded_plan(&self) -> Result<Plan, Failure> {
+        self.plan().or_else(|failure| {
+            let original = results::events::working_directory(&self.path);
+            let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
+            let _entered = DirectoryGuard::new(&original)?;
+            read_plan(&self.plan_file())
+        })
+    }
+
+    pub(crate) fn is_bundled(&self) -> bool {
+        self.bundle.is_some()
+    }
+
+    pub(crate) fn replay_command(&self) -> String {
+        let argument = match (&self.bundle, &self.kind) {
+            (Some(bundle), _) => shell_word(bundle),
+            (None, ReproductionKind::CrashState(_)) => shell_word(&self.path),
+            (None, ReproductionKind::Plan | ReproductionKind::Recording) => {
+                shell_word(self.plan_file())
+            }
+        };
+        format!("{} replay {argument}", command_name())
+    }
+
+    /// Adds `findings` that have no run directory to the command's result, and returns their verdict.
+    pub(crate) fn add_case(
+        &self,
+        findings: &[Finding],
+        reporter: &mut Reporter,
+    ) -> Result<Verdict, Failure> {
+        let (suite, _) = self.suite_and_seed()?;
+        let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
+        let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
+        case.explain_findings(findings);
+        reporter.collect(findings, None, false);
+        case.repeat = self.replay_command();
+        reporter.add(case);
+        Ok(verdict)
+    }
+
+    /// Returns the name of the suite, and the seed.
+    pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
+        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
+            let _entered = self.enter()?;
+            return Ok(match &state.subject {
+                SubjectSpec::Commands(test, seed) => {
+                    (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
+                }
+                SubjectSpec::Server(plan) => {
+                    parse_saved(plan).map(|it| (it.suite.suite, it.seed))?
+                }
+            });
+        }
+        let info = results::load_info(&self.directory()?)
+            .with_context(|| {
+                format!("{} is not the directory of a finished run", self.path.display())
+            })
+            .map_err(Failure::usage)?;
+        Ok((info.suite, info.seed))
+    }
+
+    /// Fails for a crash state, whose failure does not follow from a plan.
+    pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
+        match self.kind {
+            ReproductionKind::Plan | ReproductionKind::Recording => Ok(()),
+            ReproductionKind::CrashState(_) => Err(Failure::usage(anyhow!(
+                "a crash state cannot be shrunk: it is a fixed set of files, and `crash-points` has already reduced its \
+                 losses. For a shorter history, search again with a shorter workload or --window"
+            ))),
+        }
+    }
+
+    /// Returns the directory in which its commands run, unless that is the current one.
+    pub(crate) fn working_directory(&self) -> Option<&Path> {
+        match (&self.bundle, &self.kind) {
+            (None, ReproductionKind::CrashState(Some(state)))
+                if complete_copy(&state.directory) == self.path =>
+            {
+                Some(state.working_directory.as_path()).filter(|it| it.is_dir())
+            }
+            (bundle, _) => bundle.as_deref(),
+        }
+    }
+
+    /// Returns a path from the command line in a form that also holds in its working directory.
+    pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
+        match self.working_directory() {
+            Some(_) => std::path::absolute(path).map_err(Failure::usage),
+            None => Ok(path.to_owned()),
+        }
+    }
+
+    /// Changes to its working directory. Paths from the command line must be resolved before.
+    pub(crate) fn enter(&self) -> Result<Option<DirectoryGuard>, Failure> {
+        self.working_directory().map(DirectoryGuard::new).transpose()
+    }
+}
+
+pub(crate) fn parse_saved(plan: &str) -> Result<Plan, Failure> {
+    Plan::parse("the saved plan", plan).map_err(Failure::usage)
+}
+
+pub(crate) fn missing_state() -> Failure {
+    Failure::usage(anyhow!(
+        "this crash state lacks its crashed files, which earlier releases left out of bundles; pack the original \
+         cause directory again"
+    ))
+}

@@ -1,0 +1,115 @@
+//! Derives the findings of a reproduction again, without starting the program under test.
+
+use checker::{Budget, Checker, Finding, History, Verdict};
+use results::{Bundle, RunDirectory};
+use store_cli::Failure;
+use workloads::CheckerCommand;
+
+use super::{Reproduction, ReproductionKind};
+use crate::migration::crash_state;
+use crate::output::console::print_error;
+use crate::plan::Plan;
+use crate::run::judge;
+
+impl Reproduction {
+    /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.
+    pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
+        let has_history = self.directory().is_ok_and(|it| it.history().exists());
+        let may_lack_it = matches!(self.kind, ReproductionKind::CrashState(_))
+            || self.is_bundled()
+            || results::artifact::has_withheld_files(&self.path);
+        (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
+            .then(|| self.saved_result())
+    }
+
+    /// Checks its `history`. Checker commands are executed only with `run_checkers`.
+    pub(crate) fn recheck(
+        &self,
+        plan: &Plan,
+        history: &History,
+        run_checkers: bool,
+        budget: &Budget,
+    ) -> Result<Vec<Finding>, Failure> {
+        let is_crash_state = matches!(self.kind, ReproductionKind::CrashState(_));
+        if is_crash_state && !crash_state::can_be_rechecked(history) {
+            return Ok(self.saved_result());
+        }
+        let _entered = self.enter()?;
+        let saved = (!run_checkers).then(|| self.command_findings(plan, history));
+        let file = self.directory()?.history();
+        let mut findings =
+            judge::check_with_commands(plan, saved.as_deref(), history, &file, budget);
+        if is_crash_state {
+            self.keep_violations(&mut findings);
+        }
+        Ok(findings)
+    }
+
+    /// Returns a checker command whose result is unknown unless it is executed.
+    pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
+        judge::commands(plan)
+            .into_iter()
+            .next()
+            .filter(|_| matches!(self.kind, ReproductionKind::Plan))
+    }
+
+    /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
+    pub(crate) fn keep_violations(&self, findings: &mut Vec<Finding>) {
+        let was_confirmed = findings.iter().any(is_violation);
+        for saved in self.saved_findings().into_iter().filter(is_violation) {
+            if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
+                continue;
+            }
+            match findings.iter_mut().find(|it| is_same_check(it, &saved)) {
+                Some(finding) => finding.clone_from(&saved),
+                // The run stays invalid, and its violation may be reported by a checker of another name.
+                None if was_confirmed => continue,
+                None => findings.push(saved.clone()),
+            }
+            let checker = results::printable::one_line(&saved.checker, 200);
+            print_error(&format!(
+                "note: the saved violation of {checker} is kept, although this check did not find it"
+            ));
+        }
+    }
+
+    /// The commands of a guest or a crash test may have read files that are gone, so their saved findings count.
+    fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
+        let mut saved = match self.kind {
+            ReproductionKind::Plan => Vec::new(),
+            ReproductionKind::CrashState(_) | ReproductionKind::Recording => self.saved_findings(),
+        };
+        let finding_of = |command: &CheckerCommand| {
+            let not_run = command.check(history);
+            let index = saved.iter().position(|it| is_same_check(it, &not_run));
+            index.map_or(not_run, |index| saved.remove(index))
+        };
+        judge::commands(plan).iter().map(finding_of).collect()
+    }
+
+    fn saved_result(&self) -> Vec<Finding> {
+        print_error("note: this is the saved result; `schism replay` tests the program again");
+        self.saved_findings()
+    }
+
+    /// Returns the findings of the original check, if there was one.
+    pub(crate) fn saved_findings(&self) -> Vec<Finding> {
+        // A plan may lie in its run directory or bundle.
+        let home = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
+        let run = RunDirectory::open(Bundle::recorded_in(home).as_deref().unwrap_or(home));
+        let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
+        let findings = findings.unwrap_or_default();
+        match self.kind {
+            ReproductionKind::CrashState(_) => crash_state::findings(&self.path, findings),
+            ReproductionKind::Plan | ReproductionKind::Recording => findings,
+        }
+    }
+}
+
+fn is_violation(finding: &Finding) -> bool {
+    finding.verdict() == Verdict::Invalid
+}
+
+fn is_same_check(one: &Finding, other: &Finding) -> bool {
+    one.checker == other.checker && one.keyspace == other.keyspace
+}

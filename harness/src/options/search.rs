@@ -1,0 +1,43 @@
+//! The options that `matrix` and `selftest` share. Each sets its defaults for `--seeds` and `--runs` with `mut_arg`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use store_cli::Failure;
+
+use super::execution::ExecutorOptions;
+use crate::cluster::network_mode::NetworkMode;
+use crate::output::result::{Reporter, ResultOptions};
+use crate::plan::words::duration_or_seconds;
+use crate::trials::search::Search;
+
+#[derive(Debug, Args)]
+#[command(mut_arg("jobs", |it| it.default_value("2")))]
+pub(crate) struct SearchOptions {
+    #[command(flatten)]
+    execution: ExecutorOptions,
+    /// Time to repeat a suite until its expected violation appears; a number alone is seconds
+    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
+    timeout: Duration,
+    /// Directory for runs that do not end as expected
+    #[arg(long, value_name = "DIR", required = false, conflicts_with = "results")]
+    runs: PathBuf,
+    /// How nodes are isolated: network namespaces or userspace relays
+    #[arg(long = "network-mode", value_name = "MODE", value_enum, default_value_t)]
+    network_mode: NetworkMode,
+    #[command(flatten)]
+    pub(crate) result: ResultOptions,
+}
+
+impl SearchOptions {
+    /// Returns the settings, and starts the time limit.
+    pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
+        Ok(Search {
+            seeds: self.execution.seeds(),
+            timeout: self.timeout,
+            runs: reporter.home(&self.runs)?,
+            executor: self.execution.executor(self.network_mode)?,
+        })
+    }
+}

@@ -1,0 +1,25 @@
+//! How a command ends: the exit code of a verdict, or the message of a failure.
+
+use checker::Verdict;
+use store_cli::Failure;
+
+use crate::plan::suite::SuiteError;
+use crate::run::pipeline::without_repeated_causes;
+
+/// Returns the message that `failure` prints.
+pub(crate) fn failure_text(failure: &Failure) -> String {
+    match failure.error.downcast_ref::<SuiteError>() {
+        // A `SuiteError` renders itself with a header and the line of the error.
+        Some(error) => error.to_string(),
+        None => format!("error: {}", without_repeated_causes(&failure.error)),
+    }
+}
+
+/// Returns the exit code of a verdict.
+pub(crate) fn exit_code(verdict: Verdict) -> u8 {
+    match verdict {
+        Verdict::Valid => 0,
+        Verdict::Invalid => 1,
+        Verdict::Unknown => 2,
+    }
+}

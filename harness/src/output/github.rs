@@ -1,0 +1,99 @@
+//! Reports results to GitHub Actions, if this process runs there: annotations, and the job summary.
+//!
+//! Annotations go to standard error, which GitHub reads too, so that standard output is the same everywhere. Runs that
+//! another `schism` has started report nothing. A failure to report changes no exit code.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::Path;
+
+use results::batch::{Report, Run};
+use results::{Annotation, Severity};
+use store_cli::Failure;
+
+use super::console::print_error;
+use super::failure::failure_text;
+use crate::plan::suite::{Embedded, SuiteError};
+use crate::run::progress::status_line;
+use crate::trials::executor::is_child;
+
+/// GitHub drops the whole summary of a step if it is larger.
+const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
+
+fn is_active() -> bool {
+    std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !is_child()
+}
+
+/// Reports the result of a command.
+pub(crate) fn publish_result(report: &Report) {
+    if is_active() {
+        annotate(report.annotations());
+        add_to_summary(&report.markdown(), &report.headline());
+    }
+}
+
+/// Reports a result with one run, whose own `markdown` says more.
+pub(crate) fn publish_run(report: &Report, markdown: &str) {
+    if is_active() {
+        let failed = report.runs.iter().filter(|run| !run.status.is_success());
+        annotate(failed.map(Run::annotation).chain(report.scope_annotations()));
+        add_to_summary(markdown, &report.headline());
+    }
+}
+
+fn annotate(annotations: impl IntoIterator<Item = Annotation>) {
+    for annotation in annotations {
+        status_line::print_above(&secrets::mask(&annotation.to_string()));
+    }
+}
+
+/// Reports an error that ends a command. An error in a suite is annotated at its line.
+pub(crate) fn publish_failure(failure: &Failure) {
+    if !is_active() {
+        return;
+    }
+    let mut annotation =
+        Annotation::new(Severity::Error, "schism", &secrets::mask(&failure_text(failure)));
+    if let Some(error) = failure.error.downcast_ref::<SuiteError>() {
+        (annotation.file, annotation.line) = (suite_file(error.file()), error.line());
+    }
+    status_line::print_above(&annotation.to_string());
+    add_to_summary(&annotation.markdown(), "schism failed.");
+}
+
+/// Returns the file of the suite `source`, unless that is embedded. On GitHub the path starts at the root of the
+/// repository, as annotations need it, and a file outside of the repository is none.
+pub(crate) fn suite_file(source: &str) -> Option<String> {
+    if Embedded::named(source).is_some() || !Path::new(source).is_file() {
+        return None;
+    }
+    let Some(root) = std::env::var_os("GITHUB_WORKSPACE") else { return Some(source.to_owned()) };
+    let (root, file) = (fs::canonicalize(root).ok()?, fs::canonicalize(source).ok()?);
+    Some(file.strip_prefix(root).ok()?.to_string_lossy().into_owned())
+}
+
+/// Appends `report` to the job summary, or only `headline` if earlier commands of the step have left too little room.
+fn add_to_summary(report: &str, headline: &str) {
+    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|it| !it.is_empty()) else {
+        return;
+    };
+    let texts = [
+        format!("\n{}", secrets::mask(report)),
+        format!("\n{headline} The report is left out for lack of room.\n"),
+    ];
+    if let Err(error) = append_first_that_fits(Path::new(&path), &texts) {
+        print_error(&format!(
+            "warning: failed to write the job summary {}: {error}",
+            path.display()
+        ));
+    }
+}
+
+fn append_first_that_fits(path: &Path, texts: &[String]) -> io::Result<()> {
+    let mut file = OpenOptions::new().create(true).append(true).open(path)?;
+    // Other commands of the step may run at the same time. Without locks, the size is still nearly right.
+    let _ = file.lock();
+    let room = SUMMARY_BYTES_MAX.saturating_sub(file.metadata()?.len());
+    let text = texts.iter().find(|text| text.len() as u64 <= room);
+    file.write_all(text.ok_or_else(|| io::Error::other("it is full"))?.as_bytes())
+}

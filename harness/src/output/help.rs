@@ -1,0 +1,69 @@
+//! The generated parts of `--help`: the groups of commands, the list of faults, and where the manual is.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use clap::Command;
+
+use super::console::style;
+use crate::plan::fault::FaultKind;
+use crate::plan::registry;
+
+/// Width of the column of names in lists of faults.
+pub(crate) const FAULT_NAME_WIDTH: usize = 17;
+
+/// All visible commands, the most used first.
+const GROUPS: [(&str, &[&str]); 8] = [
+    ("Run tests", &["run", "check", "explore", "crash-points", "merge"]),
+    ("Get started", &["init", "demo", "suites", "targets", "workloads", "faults", "doctor"]),
+    ("Break a cluster by hand", &["up", "ctl", "exec"]),
+    ("Debug a failure", &["logs", "replay", "shrink", "bisect", "bundle", "report", "serve"]),
+    ("Measure", &["bench", "sweep", "compare", "marks"]),
+    ("Use the bundled store", &["node", "store", "scale"]),
+    ("Test schism itself", &["selftest", "bugs", "matrix"]),
+    ("Set up tools", &["adapter", "schema", "completions", "man"]),
+];
+
+/// Replaces the list of commands in the help of `root`, because clap has only one heading for them.
+pub(crate) fn grouped(root: Command) -> Command {
+    let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let mut list = String::new();
+    for (heading, names) in GROUPS {
+        let _ = writeln!(list, "{header}{heading}:{header:#}");
+        for name in names {
+            let about = root.find_subcommand(name).and_then(Command::get_about);
+            let about = about.expect("each grouped command exists and has a description");
+            let _ = writeln!(list, "  {literal}{name:14}{literal:#}{about}");
+        }
+    }
+    let template = format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}\
+         {header}Options:{header:#}\n{{options}}{{after-help}}"
+    );
+    root.help_template(template)
+}
+
+/// Returns a list of all faults with one sentence each, for `schism run --help`.
+pub(crate) fn fault_summary() -> String {
+    let line = |fault: &FaultKind| {
+        let first = fault.info.about.split('.').next().unwrap_or_default();
+        style().wrap(&format!("  {:<FAULT_NAME_WIDTH$}", fault.info.name), first)
+    };
+    let lines: String = registry::faults().map(line).collect();
+    format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
+}
+
+/// Says where the first page of the manual is.
+pub(crate) fn manual_location() -> String {
+    let program = std::env::current_exe().unwrap_or_default();
+    let beside = program.parent().unwrap_or(&program);
+    // The places of an archive, of a wheel, and of the source that it was built from.
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
+    let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());
+    let page = root.and_then(|it| it.join("README.md").canonicalize().ok());
+    page.map_or_else(
+        || "README.md and docs/ in the source of schism".to_owned(),
+        |it| it.display().to_string(),
+    )
+}

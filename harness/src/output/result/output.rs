@@ -1,0 +1,121 @@
+//! Prints a result to standard output: as text, as JSON, or with each event as a line of JSON.
+
+use std::path::Path;
+
+use clap::ValueEnum;
+use results::batch::{Conclusion, Report, Run, Totals};
+use serde::Serialize;
+use store_cli::{Failure, HARNESS_FAILED};
+
+use crate::output::console::{print_data, print_text, style};
+use crate::output::failure::exit_code;
+use crate::trials::batch::{Batch, Event, Record, Selection};
+
+/// The version of the events of `--output ndjson`.
+const NDJSON_VERSION: u64 = 1;
+
+/// Format of standard output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ResultFormat {
+    #[default]
+    Text,
+    Json,
+    Ndjson,
+}
+
+/// A line of `--output ndjson`.
+#[derive(Serialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+enum NdjsonEvent<'l> {
+    BatchStarted {
+        format: u64,
+        #[serde(flatten)]
+        selection: &'l Selection,
+        runs: usize,
+        directory: &'l Path,
+    },
+    RunStarted {
+        suite: &'l str,
+        seed: u64,
+    },
+    RunEnded(&'l Run),
+    BatchEnded {
+        verdict: Conclusion,
+        exit_code: u8,
+        totals: Totals,
+        problems: &'l [String],
+        directory: Option<&'l Path>,
+    },
+}
+
+impl ResultFormat {
+    /// Prints an event of `batch`, if this form has a line for it.
+    pub(crate) fn event(self, batch: &Batch, event: &Event<'_>) {
+        let Batch { selection, directory, .. } = batch;
+        match *event {
+            Event::Started(runs) => {
+                self.line(&NdjsonEvent::BatchStarted {
+                    format: NDJSON_VERSION,
+                    selection,
+                    runs,
+                    directory,
+                });
+            }
+            Event::RunStarted(run) => {
+                self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });
+            }
+            Event::RunEnded(run) => self.run_ended(run),
+        }
+    }
+
+    pub(crate) fn run_ended(self, run: &Run) {
+        self.line(&NdjsonEvent::RunEnded(run));
+    }
+
+    /// Prints the result: `record`, whose `report` is in `directory`.
+    pub(crate) fn conclude(
+        self,
+        record: &Record,
+        report: &Report,
+        directory: Option<&Path>,
+        exit_code: u8,
+    ) -> Result<(), Failure> {
+        match self {
+            ResultFormat::Text => {
+                let file = directory
+                    .map(|it| format!("\nReport  {}", it.join(Report::MARKDOWN).display()));
+                print_text(&(report.text(style()) + &file.unwrap_or_default()))
+            }
+            ResultFormat::Json => print_data(&record.to_json(report).map_err(Failure::harness)?),
+            ResultFormat::Ndjson => {
+                let line = NdjsonEvent::BatchEnded {
+                    verdict: report.conclusion,
+                    exit_code,
+                    totals: report.totals(),
+                    problems: &report.problems,
+                    directory,
+                };
+                print_data(&serde_json::to_string(&line).map_err(Failure::harness)?)
+            }
+        }
+    }
+
+    fn line(self, line: &NdjsonEvent<'_>) {
+        if self == ResultFormat::Ndjson
+            && let Ok(text) = serde_json::to_string(line)
+        {
+            // The runs go on, because the record keeps their results. The last line reports the error.
+            let _ = print_data(&text);
+        }
+    }
+}
+
+/// Returns the exit code of a conclusion.
+pub(crate) fn conclusion_code(conclusion: Conclusion) -> u8 {
+    match conclusion {
+        Conclusion::Valid | Conclusion::Passed => exit_code(checker::Verdict::Valid),
+        Conclusion::Invalid => exit_code(checker::Verdict::Invalid),
+        Conclusion::Unknown => exit_code(checker::Verdict::Unknown),
+        Conclusion::Incomplete => HARNESS_FAILED,
+    }
+}

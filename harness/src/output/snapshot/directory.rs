@@ -1,0 +1,245 @@
+//! `--snapshot DIR/`: one snapshot for each history or run.
+//!
+//! ```text
+//! DIR/<path of a history>.snap      DIR/<suite>/seed-<seed>.snap
+//! ```
+//!
+//! A snapshot is left over if the command names a whole set of histories or seeds, and it belongs to none of them. It is
+//! reported and never deleted, because it may belong to the histories or seeds of another command.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use checker::Verdict;
+use itertools::Itertools as _;
+use results::batch::{Run, Status};
+use store_cli::{Failure, WRONG_USAGE};
+use walkdir::WalkDir;
+
+use super::file::SnapshotFile;
+use super::{FindingsOrigin, SnapshotOptions};
+use crate::output::console::print_error;
+use crate::output::failure::exit_code;
+use crate::output::invocation::command_line;
+use crate::output::result::{CollectedFindings, Reporter};
+use crate::trials::executor::{read_results, signal_count};
+
+const EXTENSION: &str = "snap";
+
+/// The directory of `--snapshot`.
+#[derive(Clone, Copy)]
+pub(crate) struct SnapshotDirectory<'o> {
+    options: &'o SnapshotOptions,
+    path: &'o Path,
+}
+
+impl SnapshotOptions {
+    /// Returns the directory, if `--snapshot` names one that exists, or ends with a slash.
+    pub(crate) fn directory(&self) -> Option<SnapshotDirectory<'_>> {
+        let is_directory =
+            |it: &&Path| it.is_dir() || it.as_os_str().as_encoded_bytes().ends_with(b"/");
+        Some(SnapshotDirectory { options: self, path: self.file.as_deref().filter(is_directory)? })
+    }
+}
+
+impl SnapshotDirectory<'_> {
+    /// Calls `check` for each of `histories`, and compares its findings. A directory for which `is_history` is false
+    /// stands for the histories in it.
+    pub(crate) fn check_all(
+        self,
+        histories: &[PathBuf],
+        is_history: impl Fn(&Path) -> bool,
+        reporter: &mut Reporter,
+        check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
+    ) -> Result<u8, Failure> {
+        let (mut pairs, mut homes) = (Vec::new(), BTreeSet::new());
+        for named in histories {
+            let top = if is_history(named) { named.parent().unwrap_or(named) } else { named };
+            let mut files = files_below(named, &is_history)?;
+            files.retain(|it| it == named || !has_extension(it, &[EXTENSION, "md"]));
+            let name = |file: &PathBuf| {
+                file.strip_prefix(top).unwrap_or(file).with_added_extension(EXTENSION)
+            };
+            let names: Vec<_> = files.iter().map(name).collect();
+            let home = self.home_of(top, &names);
+            pairs.extend(names.iter().map(|it| home.join(it)).zip(files));
+            homes.insert(home);
+        }
+        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
+            let [file, snapshot] = [file, snapshot].map(|it| it.display());
+            return Err(Failure::usage(anyhow!(
+                "{file} would share {snapshot} with another history"
+            )));
+        }
+        if pairs.is_empty() {
+            return Err(Failure::usage(anyhow!(
+                "there is no history in {}",
+                histories[0].display()
+            )));
+        }
+        let mut codes = Vec::new();
+        for (snapshot, file) in &pairs {
+            codes.push(self.options.run_and_compare(
+                snapshot,
+                FindingsOrigin::Recorded,
+                reporter,
+                |it| check(file, it),
+            )?);
+        }
+        if codes.contains(&WRONG_USAGE) {
+            return Ok(WRONG_USAGE);
+        }
+        if !histories.iter().any(|it| is_history(it)) {
+            let used: BTreeSet<_> = pairs.into_iter().map(|it| it.0).collect();
+            let is_unused = |it: &Path| seed_of(it).is_none() && !used.contains(it);
+            let outermost =
+                homes.iter().filter(|home| !home.ancestors().skip(1).any(|it| homes.contains(it)));
+            let leftovers: Vec<_> =
+                outermost.map(|home| self.leftovers(home, is_unused)).flatten_ok().try_collect()?;
+            for (file, message) in leftovers {
+                let case = reporter.case(
+                    "histories",
+                    &format!("snapshot {}", file.display()),
+                    Verdict::Invalid,
+                );
+                reporter.add(Run { message, ..case });
+                codes.push(exit_code(Verdict::Invalid));
+            }
+        }
+        Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
+    }
+
+    /// Returns the directory with the `snapshots` of the histories in `top`. If all snapshots mirror a directory above
+    /// `top`, that is a part of them, as `snapshots/etcd` is for `histories/etcd`.
+    fn home_of(self, top: &Path, snapshots: &[PathBuf]) -> PathBuf {
+        let whole = Path::new(".").join(top).canonicalize().unwrap_or_default();
+        let names: Vec<_> = whole.iter().skip(1).collect();
+        // A subdirectory of `top` with the same name would own these snapshots.
+        let starts = (0..names.len()).filter(|start| !top.join(names[*start]).exists());
+        let mut homes = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
+        let home = homes.clone().find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
+        // A new part has no snapshots yet, but its siblings have.
+        let siblings = whole.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
+        let siblings = siblings.flatten().filter(|it| it.path().is_dir());
+        let siblings: Vec<_> =
+            siblings.map(|it| it.file_name()).filter(|it| !top.join(it).exists()).collect();
+        let is_new = !snapshots.iter().any(|it| self.path.join(it).is_file());
+        let has_sibling =
+            |home: &PathBuf| siblings.iter().any(|it| home.with_file_name(it).is_dir());
+        let home = home.or_else(|| homes.find(|home| is_new && has_sibling(home)));
+        home.unwrap_or_else(|| self.path.to_owned())
+    }
+
+    fn file_of(self, suite: &str, seed: u64) -> PathBuf {
+        self.path.join(suite).join(format!("seed-{seed}.{EXTENSION}"))
+    }
+
+    /// Lets its snapshot decide a run of a batch. An unknown or interrupted run stays as it is.
+    pub(crate) fn review(self, run: &mut Run) -> anyhow::Result<()> {
+        let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
+        let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
+        let Some((summary, findings)) = results.filter(|it| !it.0.run.interrupted) else {
+            return Ok(());
+        };
+        let mut collected = CollectedFindings::default();
+        collected.add(&findings, summary.known.as_ref());
+        let file = SnapshotFile::open(&self.file_of(&run.suite, run.seed))?;
+        let comparison =
+            self.options.compare(&file, &collected, FindingsOrigin::Live).map_err(|it| it.error)?;
+        comparison.apply_to(run);
+        run.scope.not_checked.extend(comparison.not_checked);
+        if comparison.verdict == Verdict::Invalid {
+            run.status = Status::Invalid;
+            run.message = comparison.message;
+            run.details = comparison.details;
+        } else if !comparison.is_match {
+            print_error(&comparison.message);
+        }
+        Ok(())
+    }
+
+    /// Returns an invalid run for each snapshot of `suite` that belongs to none of these `seeds`.
+    pub(crate) fn leftover_runs(
+        self,
+        suite: &str,
+        seeds: impl Iterator<Item = u64>,
+    ) -> Result<Vec<Run>, Failure> {
+        let used: BTreeSet<_> = seeds.map(|it| self.file_of(suite, it)).collect();
+        let run = |(file, message): (PathBuf, String)| {
+            let seed = seed_of(&file);
+            let repeat = command_line();
+            let case = Some(format!("snapshot {}", file.display()));
+            Run { message, case, ..Run::new(suite, seed.unwrap_or(0), Status::Invalid, &repeat) }
+        };
+        let is_unused = |it: &Path| seed_of(it).is_some() && !used.contains(it);
+        Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())
+    }
+
+    /// Returns the snapshots below `directory` for which `is_unused`, each with a message. An update only prints that.
+    fn leftovers(
+        self,
+        directory: &Path,
+        is_unused: impl Fn(&Path) -> bool,
+    ) -> Result<Vec<(PathBuf, String)>, Failure> {
+        let mut leftovers = Vec::new();
+        if !directory.is_dir() || signal_count() > 0 {
+            return Ok(leftovers);
+        }
+        for file in
+            files_below(directory, &|it: &Path| !it.is_dir() || it != directory && it.is_symlink())?
+        {
+            // Those of insta have the same extension.
+            let is_snapshot = || SnapshotFile::open(&file).is_ok();
+            if !is_unused(&file) || !has_extension(&file, &[EXTENSION]) || !is_snapshot() {
+                continue;
+            }
+            let message = format!(
+                "The snapshot {} is left over. Delete it if its history or seed is gone.",
+                file.display()
+            );
+            print_error(&message);
+            leftovers.extend((!self.options.update_snapshot).then_some((file, message)));
+        }
+        Ok(leftovers)
+    }
+}
+
+/// Returns the seed, if `snapshot` is named like that of a run.
+fn seed_of(snapshot: &Path) -> Option<u64> {
+    snapshot.file_stem()?.to_str()?.strip_prefix("seed-")?.parse().ok()
+}
+
+/// Whether `path` links to a directory that the way to it has passed already.
+fn is_cycle(path: &Path) -> bool {
+    let target = path.canonicalize().ok().filter(|_| path.is_symlink());
+    let mut passed =
+        path.ancestors().skip(1).filter_map(|it| Path::new(".").join(it).canonicalize().ok());
+    target.is_some_and(|target| passed.any(|it| it.starts_with(&target)))
+}
+
+fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|own| extensions.iter().any(|it| own == *it))
+}
+
+/// Returns the paths at or below `path` that are leaves, in order. Hidden files are skipped.
+fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<PathBuf>, Failure> {
+    let is_hidden =
+        |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
+    let mut leaves = Vec::new();
+    let mut is_searched = |it: &Path| {
+        let is_visible = it == path || !is_hidden(it) && !is_cycle(it);
+        leaves.extend((is_visible && is_leaf(it)).then(|| it.to_owned()));
+        is_visible && !is_leaf(it)
+    };
+    let walk = WalkDir::new(path).follow_links(true).into_iter();
+    let errors: Vec<_> =
+        walk.filter_entry(|it| is_searched(it.path())).filter_map(Result::err).collect();
+    // Cycles and dangling links arrive as errors.
+    match errors.into_iter().find(|it| it.path().is_none_or(&mut is_searched)) {
+        Some(error) => Err(Failure::usage(
+            anyhow::Error::new(error).context(format!("failed to read {}", path.display())),
+        )),
+        None => Ok(leaves.into_iter().sorted().collect()),
+    }
+}

@@ -1,0 +1,180 @@
+//! `--snapshot`: compares a command's findings with a file, which then decides the result.
+//!
+//! A command that failed or was interrupted is neither compared nor accepted, and neither is an unknown live run.
+
+mod directory;
+mod file;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::anyhow;
+use checker::{Ruling, Verdict};
+use clap::Args;
+use results::batch::{Run, Status};
+use store_cli::{Failure, WRONG_USAGE};
+
+pub(crate) use self::directory::SnapshotDirectory;
+use self::file::SnapshotFile;
+use super::console::{self, print_error};
+use super::failure::exit_code;
+use super::result::{CollectedFindings, Reporter, SnapshotForm};
+use crate::trials::executor::signal_count;
+
+const HEADING: &str = "Snapshot";
+
+#[derive(Debug, Default, Args)]
+pub(crate) struct SnapshotOptions {
+    /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
+    #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
+    pub(crate) file: Option<PathBuf>,
+    /// Accept the findings, and write them there
+    #[arg(long, requires = "snapshot", help_heading = HEADING)]
+    update_snapshot: bool,
+    /// full: with counterexamples (default for histories); outline: stable for live runs
+    #[arg(long, value_enum, value_name = "FORM", hide_possible_values = true, requires = "snapshot", help_heading = HEADING)]
+    pub(crate) snapshot_form: Option<SnapshotForm>,
+}
+
+/// Where a command's findings come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FindingsOrigin {
+    Recorded,
+    Live,
+}
+
+/// The result of comparing one snapshot.
+struct SnapshotComparison {
+    verdict: Verdict,
+    message: String,
+    /// The difference.
+    details: String,
+    not_checked: Vec<String>,
+    /// The lines on waivers, if no other output has them.
+    waived: Vec<String>,
+    is_match: bool,
+}
+
+impl SnapshotComparison {
+    /// Returns the difference, and a line with the result.
+    fn text(&self) -> String {
+        let gaps = self.not_checked.join("; ");
+        let gaps = if gaps.is_empty() { gaps } else { format!(" Not checked: {gaps}.") };
+        let result = format!("{}{}{gaps}", self.details, self.message);
+        itertools::join([&result].into_iter().chain(&self.waived), "\n")
+    }
+
+    /// Lets `run` pass if this comparison does. An unknown one has passed without showing that anything holds.
+    fn apply_to(&self, run: &mut Run) {
+        if self.verdict == Verdict::Valid && !run.status.is_success() {
+            run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
+            run.fingerprint = None;
+            run.message.clone_from(&self.message);
+        }
+    }
+}
+
+impl SnapshotOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        self.file.is_some()
+    }
+
+    /// Returns the `work` of a command, followed by the comparison with one file if that is asked for.
+    pub(crate) fn with_comparison(
+        &self,
+        origin: FindingsOrigin,
+        work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
+    ) -> impl FnOnce(&mut Reporter) -> Result<u8, Failure> {
+        move |reporter| match &self.file {
+            Some(path) => self.run_and_compare(path, origin, reporter, work),
+            None => work(reporter),
+        }
+    }
+
+    /// Does `work`, and compares its findings with the file at `path`. What `work` has held back is printed only if
+    /// they do not match.
+    fn run_and_compare(
+        &self,
+        path: &Path,
+        origin: FindingsOrigin,
+        reporter: &mut Reporter,
+        work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
+    ) -> Result<u8, Failure> {
+        let file = SnapshotFile::open(path).map_err(Failure::usage)?;
+        let earlier = reporter.recorder.call.runs.len();
+        reporter.collected = Some(CollectedFindings::default());
+        let code = work(reporter);
+        let collected = reporter.collected.take().unwrap_or_default();
+        let is_complete = code.as_ref().is_ok_and(|&code| {
+            let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
+            !(origin == FindingsOrigin::Live && is_undecided)
+                && code < WRONG_USAGE
+                && signal_count() == 0
+        });
+        let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
+        console::release_text(!matches!(
+            comparison,
+            Some(Ok(SnapshotComparison { is_match: true, .. }))
+        ))?;
+        let code = code?;
+        let Some(comparison) = comparison.transpose()? else {
+            print_error("note: the snapshot was not compared, because the result is incomplete");
+            return Ok(if code == 0 { exit_code(Verdict::Unknown) } else { code });
+        };
+        print_error(&comparison.text());
+        let runs = reporter.recorder.call.runs.split_off(earlier);
+        let suite = runs.first().map_or("", |it| &it.suite);
+        let mut case = reporter.case(suite, &format!("snapshot {}", file.name), comparison.verdict);
+        for mut run in runs {
+            comparison.apply_to(&mut run);
+            reporter.add(run);
+        }
+        case.scope.not_checked = comparison.not_checked;
+        reporter.add(Run { message: comparison.message, details: comparison.details, ..case });
+        Ok(exit_code(comparison.verdict))
+    }
+
+    /// Compares `collected` with `file`, and updates that if it is asked for.
+    fn compare(
+        &self,
+        file: &SnapshotFile,
+        collected: &CollectedFindings,
+        origin: FindingsOrigin,
+    ) -> Result<SnapshotComparison, Failure> {
+        if collected.findings.is_empty() {
+            return Err(Failure::usage(anyhow!(
+                "with these options, there are no findings for --snapshot"
+            )));
+        }
+        let default =
+            if origin == FindingsOrigin::Live { SnapshotForm::Outline } else { SnapshotForm::Full };
+        let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default));
+        let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());
+        let outcome = match (&diff, &file.text) {
+            (None, _) => "matches",
+            _ if self.update_snapshot => {
+                file.write(&snapshot).map_err(Failure::usage)?;
+                "was updated"
+            }
+            (_, None) => "does not exist; create it with --update-snapshot",
+            _ => "differs; accept the change with --update-snapshot",
+        };
+        // The snapshot is what the input asks for, also where it has gaps.
+        let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
+        Ok(SnapshotComparison {
+            verdict,
+            message: format!("The snapshot {} {outcome}.", file.name),
+            waived: if diff.is_none() && origin == FindingsOrigin::Recorded {
+                results::gaps::waived(&Ruling::of_findings(&collected.findings).waived)
+            } else {
+                Vec::new()
+            },
+            is_match: diff.is_none(),
+            details: diff.unwrap_or_default(),
+            not_checked: if verdict == Verdict::Valid {
+                collected.not_checked()
+            } else {
+                Vec::new()
+            },
+        })
+    }
+}

@@ -1,0 +1,46 @@
+//! Keeps secrets out of results.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use results::artifact;
+use store_cli::Failure;
+
+use super::console::print_error;
+
+/// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
+pub(crate) fn protect_results(
+    results: &Path,
+    runs: &Path,
+    include_secrets: bool,
+) -> Result<(), Failure> {
+    let protect = || -> Result<()> {
+        let private = private_directory(results, runs)?;
+        let withheld = artifact::withhold(results, (!include_secrets).then_some(&private))?;
+        for part in &withheld {
+            print_error(&format!("note: {part}"));
+        }
+        if !withheld.is_empty() {
+            print_error(&format!(
+                "note: the complete runs are in {}; --include-secrets leaves them in the results",
+                private.display()
+            ));
+        }
+        Ok(())
+    };
+    protect()
+        .with_context(|| format!("failed to withhold secrets from {}", results.display()))
+        .map_err(Failure::harness)
+}
+
+/// Returns an unused path outside of `results`.
+fn private_directory(results: &Path, runs: &Path) -> Result<PathBuf> {
+    let results = fs::canonicalize(results)?;
+    let is_uploaded =
+        fs::canonicalize(runs).or_else(|_| std::path::absolute(runs))?.starts_with(&results);
+    let parent =
+        if is_uploaded { results.with_added_extension("withheld") } else { runs.join("withheld") };
+    // Process ids repeat in namespaces, so the name needs more than the second.
+    Ok(parent.join(jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.9fZ").to_string()))
+}

@@ -1,0 +1,155 @@
+//! Prepares the target of a plan, and enters the place where its nodes run.
+
+use std::io::{self, PipeReader};
+use std::mem::ManuallyDrop;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use compose::{Kind, Project};
+use itertools::Itertools as _;
+use rustix::fs::{OFlags, fcntl_setfl};
+use sandbox::image::Image;
+
+use super::RunObserver;
+use crate::cluster::network::ports;
+use crate::cluster::network_mode::{EnteredNetwork, NetworkMode};
+use crate::plan::Plan;
+use crate::plan::references::require_secrets;
+use crate::plan::suite::Suite;
+use crate::plan::targets::TargetSpec;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// More than a pipe holds.
+const LINES_PER_POLL_MAX: usize = 100_000;
+
+/// Enters `network_mode`, or takes the hosts of `plan`. Returns the name of the network mode for reports.
+///
+/// *Requires*: a single-threaded process.
+pub(crate) fn enter(
+    plan: &Plan,
+    network_mode: NetworkMode,
+    observer: &dyn RunObserver,
+) -> Result<String> {
+    prepare(plan, observer)?;
+    enter_prepared(plan, network_mode, observer)
+}
+
+/// Does the part of [`enter`] that follows [`prepare`].
+pub(crate) fn enter_prepared(
+    plan: &Plan,
+    network_mode: NetworkMode,
+    observer: &dyn RunObserver,
+) -> Result<String> {
+    let hosts = &plan.suite.cluster.hosts;
+    let entered = if hosts.is_empty() {
+        network_mode.enter()
+    } else {
+        EnteredNetwork::on_hosts(hosts, |host| {
+            observer.message(&format!("waiting for another run on {}", host.via));
+        })
+    };
+    let EnteredNetwork { network_mode, wanting } = entered?;
+    if let Some(why) = wanting {
+        observer.message(&format!(
+            "network {network_mode}, not namespaces: {why}; see `schism doctor`"
+        ));
+    }
+    Ok(network_mode)
+}
+
+/// Does what needs the machine's network or Docker, and announces the run.
+pub(crate) fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
+    require_secrets(&plan.suite)?;
+    build(&plan.suite, observer)?;
+    prepare_target(&plan.suite, observer)?;
+    announce(&plan.suite, plan.cuts_links(), observer);
+    Ok(())
+}
+
+/// Runs the target's `build` command. It may download dependencies, which no namespace of a run can.
+fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
+    let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
+    let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
+    observer
+        .message(&format!("build   {}", target.build.iter().map(results::shell_word).join(" ")));
+    let (messages, output) = io::pipe()?;
+    let child = Command::new(program)
+        .args(arguments)
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output)
+        .spawn()
+        .with_context(|| format!("failed to start `{program}` for `build`"))?;
+    let status = forward_until_exit(child, messages, observer)?;
+    ensure!(status.success(), "the target's `build` command failed ({status})");
+    Ok(())
+}
+
+/// Prints the `messages` of `child`. A thread for that would keep this process out of its sandbox.
+fn forward_until_exit(
+    mut child: Child,
+    messages: PipeReader,
+    observer: &dyn RunObserver,
+) -> io::Result<ExitStatus> {
+    fcntl_setfl(&messages, OFlags::NONBLOCK)?;
+    // A build may leave a daemon, which a closed pipe would kill.
+    let mut lines = ManuallyDrop::new(logs::LogReader::new(messages));
+    loop {
+        let status = child.try_wait()?;
+        for line in lines.by_ref().map_while(Result::ok).take(LINES_PER_POLL_MAX) {
+            observer.message(&logs::escape::for_log(&line.text, false));
+        }
+        match status {
+            Some(status) => return Ok(status),
+            None => std::thread::sleep(POLL_INTERVAL),
+        }
+    }
+}
+
+/// Checks that the client can start, and unpacks images while Docker is within reach.
+fn prepare_target(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
+    suite.cluster.target().check_prerequisites()?;
+    for name in suite.all_groups().iter().filter_map(|it| it.image.as_ref()).unique() {
+        observer.message(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
+    }
+    Ok(())
+}
+
+/// Says what will be done to the services or hosts of `suite`, if it has any.
+pub(crate) fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
+    if let Some(project) = suite.cluster.project() {
+        announce_services(project, observer);
+    }
+    let hosts = &suite.cluster.hosts;
+    if hosts.is_empty() {
+        return;
+    }
+    for node in suite.node_names() {
+        let sudo = if hosts[&node].sudo { " with sudo" } else { "" };
+        observer.message(&format!("host    {node} on {}{sudo}", hosts[&node].via));
+    }
+    let ports = ports(suite).iter().join(", ");
+    observer.message(&format!("opens   ports {ports} there, to anyone who can reach the hosts"));
+    observer.message("stops   the nodes that this run starts there, and no other process");
+    let cuts = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
+    observer.message(&format!("blocks  {}", if cuts_links { cuts } else { "nothing" }));
+}
+
+/// Says what each service does in the test, and which keys have no effect.
+fn announce_services(project: &Project, observer: &dyn RunObserver) {
+    let setup = if project.await_setup { vec!["`setup_complete`".to_owned()] } else { Vec::new() };
+    for (label, names) in [
+        ("nodes  ", project.nodes()),
+        ("tests  ", project.workloads()),
+        ("others ", project.names(|it| it == Kind::Support)),
+        ("awaits ", [project.names(|it| it == Kind::Job), setup].concat()),
+    ] {
+        if !names.is_empty() {
+            observer.message(&format!("{label} {}", names.join(", ")));
+        }
+    }
+    for key in &project.ignored {
+        observer.message(&format!("warning: schism does not apply {key}"));
+    }
+}

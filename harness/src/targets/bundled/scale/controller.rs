@@ -1,0 +1,179 @@
+//! The control loop: asks the members for their load, decides, and carries that out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use store::client::ConnectOptions;
+use store::cluster::map::ClusterMap;
+use store::net::Address;
+use tokio::time::{Instant, sleep_until};
+
+use super::journal::DecisionLog;
+use super::policy_file::PolicyFile;
+use super::starter::{self, JoinProgress, JoiningNode};
+use crate::plan::scale::{Action, Meter, Scaler, Survey};
+use crate::plan::targets::membership::{Change, ChangeError};
+use crate::targets::bundled::{membership, survey};
+use crate::targets::yaml::Definition;
+
+/// How long a member may take to have a change decided. It gives up by itself before that.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Watches one cluster.
+pub(crate) struct ScaleController {
+    /// Where the policy says that members are reached.
+    given: BTreeSet<Address>,
+    /// Where members were reached last. An address of a former member may be that of another cluster now.
+    known: BTreeSet<Address>,
+    nodes: BTreeMap<String, SocketAddr>,
+    options: ConnectOptions,
+    definition: Definition,
+    directory: PathBuf,
+    every: Duration,
+    meter: Meter,
+    scaler: Scaler,
+    journal: DecisionLog,
+    is_dry_run: bool,
+    /// The node that was started last, until it has joined.
+    started: Option<JoiningNode>,
+}
+
+impl ScaleController {
+    /// Prepares to follow `policy`, and to write decisions to `log` and to the terminal with `print`.
+    pub(crate) fn new(
+        policy: PolicyFile,
+        options: ConnectOptions,
+        log: &Path,
+        print: fn(&str) -> Result<()>,
+        is_dry_run: bool,
+    ) -> Result<ScaleController> {
+        let definition = policy.definition().map_err(|error| anyhow::anyhow!(error.message))?;
+        let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
+        Ok(ScaleController {
+            given: cluster.into_iter().collect(),
+            known: BTreeSet::new(),
+            options,
+            definition,
+            directory,
+            every: scale.every,
+            meter: Meter::new(nodes.keys().cloned()),
+            nodes,
+            scaler: Scaler::new(scale),
+            journal: DecisionLog::open(log, print)?,
+            is_dry_run,
+            started: None,
+        })
+    }
+
+    /// Polls the cluster forever. Returns an error if the first poll reaches no member.
+    pub(crate) async fn run(&mut self) -> Result<Infallible> {
+        let (map, _) =
+            survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
+        self.check_names(&map)?;
+        let start = Instant::now();
+        let mut next = start;
+        loop {
+            sleep_until(next).await;
+            self.poll(start).await?;
+            next = (next + self.every).max(Instant::now());
+        }
+    }
+
+    /// Refuses a policy whose nodes are other members of the cluster, which it would then remove.
+    fn check_names(&self, map: &ClusterMap) -> Result<()> {
+        for member in &map.members {
+            if let Some(client) = self.nodes.get(&member.node).filter(|it| **it != member.client) {
+                let (node, real) = (&member.node, member.client_address());
+                bail!("the policy has {node} at {client}, but the member {node} is at {real}");
+            }
+        }
+        Ok(())
+    }
+
+    async fn poll(&mut self, start: Instant) -> Result<()> {
+        let addresses = &self.given | &self.known;
+        let (map, mut survey) = match survey::ask(&addresses, &self.options).await {
+            Ok((map, survey)) => (Some(map), survey),
+            Err(_) => (None, Survey::default()),
+        };
+        if let Some(map) = &map {
+            self.known = map.members.iter().map(store::Member::client_address).collect();
+            self.poll_joining(map, &mut survey)?;
+        }
+        let observation = self.meter.add(start.elapsed(), &survey);
+        let decision = self.scaler.decide(&observation);
+        self.journal.record_decision(&decision, &observation)?;
+        match map {
+            Some(map) if !self.is_dry_run => match decision.action {
+                Action::Hold => Ok(()),
+                Action::Grow => self.grow(&map),
+                Action::Shrink => self.shrink(&map).await,
+            },
+            _ => Ok(()),
+        }
+    }
+
+    /// Reports what has become of the node that was started last. Until it has joined, that is a change
+    /// under way.
+    fn poll_joining(&mut self, map: &ClusterMap, survey: &mut Survey) -> Result<()> {
+        let Some(started) = &mut self.started else { return Ok(()) };
+        let event = match started.poll(map)? {
+            JoinProgress::Joining(why) => {
+                survey.change.get_or_insert(why);
+                return Ok(());
+            }
+            JoinProgress::Joined => "has joined".to_owned(),
+            JoinProgress::Failed(why) => why,
+        };
+        self.journal.record_event(&started.node, &event)?;
+        self.started = None;
+        Ok(())
+    }
+
+    /// Starts the first of the policy's nodes that is no member.
+    fn grow(&mut self, map: &ClusterMap) -> Result<()> {
+        let mut nodes = self.nodes.iter().zip(1..);
+        let Some(((node, &client), number)) = nodes.find(|((node, _), _)| !map.has_member(node))
+        else {
+            return Ok(());
+        };
+        let started =
+            starter::start(&self.definition, &self.directory, (node, number, client), map);
+        match started {
+            Ok(started) => {
+                self.started = Some(started);
+                self.journal.record_event(node, &format!("was started, and joins at {client}"))
+            }
+            Err(why) => self.journal.record_event(node, &format!("was not started: {why:#}")),
+        }
+    }
+
+    /// Asks the members to let the last of the policy's nodes leave.
+    async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
+        let is_member = |node: &&String| map.has_member(node);
+        let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
+        let (mut refusal, mut indeterminate) = ("no other member is known".to_owned(), None);
+        for member in map.members.iter().filter(|member| member.node != node) {
+            match membership::request(
+                self.options.endpoint(member.client_address()),
+                &Change::Leave { node: node.clone() },
+                CHANGE_TIMEOUT,
+            )
+            .await
+            {
+                Ok(()) => return self.journal.record_event(&node, "leaves"),
+                Err(ChangeError::Refused(why)) => refusal = why,
+                Err(ChangeError::Indeterminate(why)) => indeterminate = Some(why),
+            }
+        }
+        let event = match indeterminate {
+            Some(why) => format!("was asked to leave, and may still do so: {why}"),
+            None => format!("cannot leave now: {refusal}"),
+        };
+        self.journal.record_event(&node, &event)
+    }
+}

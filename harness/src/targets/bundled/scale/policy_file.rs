@@ -1,0 +1,144 @@
+//! The policy file of `schism scale`: which cluster, when it grows and shrinks, and how another node is
+//! started.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use serde::Deserialize;
+
+use crate::plan::scale::Policy;
+use crate::plan::suite::{SuiteError, ValidationError, steps};
+use crate::plan::targets::Description;
+use crate::targets::yaml::{Addresses, Definition, Member, Variables};
+
+/// The name of the file with the configuration of a node.
+const CONFIGURATION: &str = "node.yaml";
+
+/// A policy file.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(crate) struct PolicyFile {
+    /// Where clients reach some members.
+    pub(super) cluster: Vec<store::net::Address>,
+    /// When members are added and removed.
+    pub(super) scale: Policy,
+    /// The nodes that are added and removed, with their addresses for clients.
+    pub(super) nodes: BTreeMap<String, SocketAddr>,
+    /// How such a node is started.
+    pub(super) target: Description,
+    /// Where each such node gets a directory.
+    #[serde(default = "directory")]
+    pub(crate) directory: PathBuf,
+}
+
+fn directory() -> PathBuf {
+    PathBuf::from("schism-nodes")
+}
+
+impl PolicyFile {
+    /// Reads and validates a policy file.
+    pub(crate) fn read(path: &Path) -> anyhow::Result<PolicyFile> {
+        let text = decoding::read_text(path);
+        let text = text.with_context(|| format!("failed to read {}", path.display()))?;
+        Ok(PolicyFile::parse(&path.display().to_string(), &text)?)
+    }
+
+    fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
+        let file: PolicyFile =
+            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+        let checked = file.validate();
+        checked.map_err(|error| SuiteError::meaning(name, text, error))?;
+        Ok(file)
+    }
+
+    fn validate(&self) -> Result<(), ValidationError> {
+        if self.cluster.is_empty() {
+            return Err(ValidationError::at(steps!["cluster"], "names no address of a member"));
+        }
+        self.scale.validate().map_err(|error| error.below("scale"))?;
+        if self.nodes.is_empty() {
+            return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
+        }
+        let definition = self.definition()?;
+        self.nodes.iter().try_for_each(|(node, &client)| check(&definition, node, client))
+    }
+
+    /// Returns how nodes are started.
+    pub(super) fn definition(&self) -> Result<Definition, ValidationError> {
+        let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
+        self.target.joining(&program.display().to_string())
+    }
+}
+
+/// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
+/// its own, and serve clients without their data.
+fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), ValidationError> {
+    let config_error =
+        |message: String| ValidationError::at(steps!["target", "files", CONFIGURATION], message);
+    let ip = client.ip();
+    let addresses = Some(Addresses {
+        client: SocketAddr::new(ip, 1).to_string(),
+        peer: SocketAddr::new(ip, 2).to_string(),
+    });
+    let member = Member { node: "member".to_owned(), ip, addresses };
+    let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
+    let launch = definition.render_launch(variables, None)?;
+    let Some(text) = launch.files.get(CONFIGURATION) else {
+        if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
+            return Err(ValidationError::at(
+                steps!["target"],
+                "has no configuration for the nodes",
+            )
+            .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
+        }
+        return Ok(());
+    };
+    let config: store::Config = yaml::parse(text)
+        .map_err(|error| config_error(format!("is not a valid node configuration: {error}")))?;
+    if config.node != node {
+        return Err(config_error(format!("configures {}, not {node}", config.node))
+            .help("write node: {{node}}"));
+    }
+    if !config.join {
+        return Err(
+            config_error("does not ask to join the cluster".to_owned()).help("add join: true")
+        );
+    }
+    let own = config.members.iter().find(|member| member.node == node);
+    if own.is_none_or(|own| own.client != client) {
+        let message = format!("does not have {node} among its members, at {client}");
+        return Err(config_error(message).help(
+            "- { node: {{node}}, client: \"{{ip}}:{{port}}\", peer: \"{{ip}}:{{port + 1}}\" }",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the values for the templates of a node.
+pub(super) fn variables(
+    node: &str,
+    number: usize,
+    client: SocketAddr,
+    directory: &Path,
+    members: Vec<Member>,
+) -> Variables {
+    let home = directory.join(node);
+    let data = home.join("data");
+    Variables {
+        support_nodes: Vec::new(),
+        datacentres: crate::plan::suite::Places::new(),
+        node: node.to_owned(),
+        number,
+        ip: client.ip(),
+        port: client.port(),
+        home,
+        data,
+        members,
+        spares: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,91 @@
+//! Compares two runs for the page of their difference: as `schism compare` does, and by the keys of their suites.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use results::browse::{Catalogue, Difference, ListedRun, Query, State};
+
+use super::listed_run::{PLAN, plan};
+use super::reply::HttpError;
+use super::root::DocumentRoot;
+use crate::trials::compare::text::{figure_cells, summary};
+use crate::trials::compare::{Comparison, FigureChange, PropertyChange, flatten};
+
+/// Renders the difference of the two runs that `query` has chosen.
+pub(super) fn difference(
+    root: &DocumentRoot,
+    all: &Catalogue,
+    query: &Query,
+) -> Result<String, HttpError> {
+    let runs = query.pair(&all.runs).map_err(HttpError::bad_request)?;
+    let [before, after] = runs.map(|run| suite(root, run));
+    let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
+    let (headline, properties, figures) = match comparison(root, runs) {
+        Ok(it) => {
+            let properties = it.promises.iter().map(property_row).collect();
+            (
+                changed_properties(&it).unwrap_or_else(|| summary(&it)),
+                properties,
+                it.figures.iter().map(figure_row).collect(),
+            )
+        }
+        Err(why) => (format!("Properties and figures were not compared: {why:#}."), vec![], vec![]),
+    };
+    Ok(Difference { runs, headline, properties, figures, settings }.page()?)
+}
+
+fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> {
+    for ListedRun { path, state, .. } in runs {
+        ensure!(matches!(state, State::Judged(_)), "{path} has no verdict");
+        let findings = root.resolve(Path::new(path).join("findings.json"));
+        findings.ok().with_context(|| format!("{path} has no findings"))?;
+    }
+    let [before, after] = runs.map(|run| root.path.join(&run.path));
+    Comparison::of_directories(&before, &after)
+}
+
+/// Returns the headline if a property was violated in only one of the runs. That is a difference between the two,
+/// although one run of each is too few for `schism compare` to find one.
+fn changed_properties(comparison: &Comparison) -> Option<String> {
+    let changed = comparison.promises.iter().filter(|it| (it.broken[0] > 0) != (it.broken[1] > 0));
+    let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
+    let names = (!names.is_empty()).then(|| names.join(", "))?;
+    Some(format!(
+        "Violated in only one of these runs: {names}. More runs would show whether that is chance."
+    ))
+}
+
+fn property_row(of: &PropertyChange) -> [String; 3] {
+    let [before, after] = of.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
+    [of.promise.as_str(), before, after].map(str::to_owned)
+}
+
+fn figure_row(of: &FigureChange) -> [String; 4] {
+    let [name, before, after] = figure_cells(of);
+    [name, before, after, format!("{:.2}", of.medians[1] / of.medians[0])]
+}
+
+/// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.
+fn suite(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String>> {
+    let plan = plan(&root.resolve(Path::new(&run.path).join(PLAN)).ok()?)?;
+    let mut values = BTreeMap::new();
+    for (key, value) in plan["suite"].as_object()? {
+        flatten(key, value, &mut values);
+    }
+    values.remove("about");
+    Some(values)
+}
+
+/// Returns each path whose value differs, with both values.
+fn changed(
+    before: &BTreeMap<String, String>,
+    after: &BTreeMap<String, String>,
+) -> Vec<[String; 3]> {
+    let paths: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let row = |path: &String| {
+        let [old, new] = [before, after].map(|side| side.get(path).map_or("–", String::as_str));
+        (old != new).then(|| [path.as_str(), old, new].map(str::to_owned))
+    };
+    paths.into_iter().filter_map(row).collect()
+}
