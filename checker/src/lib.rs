@@ -119,4 +119,4 @@ pub use verdict::obligation::{Obligation, Status};
 pub use verdict::ruling::Ruling;
 pub use verdict::signature::{Occurrence, Signature};
 pub use verdict::waiver::{Waived, Waiver, WaiverError, WaiverSyntax};
-pub use verdict::{finding, level, quorum, shrink};
+pub use verdict::{finding, level, shrink};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use checker::Function;
-use checker::quorum::Level;
+use settings::Level;
 
 use crate::client::Connector;
 use crate::promise::Datatype;

@@ -73,7 +73,6 @@ mod with_command;
 pub mod workload;
 mod write_once;
 
-pub use checker::quorum::Level;
 pub use checker_command::CheckerCommand;
 pub use client::{BoxFuture, Client, Completion, Connector};
 pub use driver::{ClientOptions, Driver, Operations, Unsupported, connector, final_connector};
@@ -93,6 +92,7 @@ pub use reply_parts::{ReplyPart, SplitReply};
 pub use request_error::{RequestError, classify};
 pub use resp_stream::RespStream;
 pub use set::{Adds, SetOptions};
+pub use settings::Level;
 pub use spec::WorkloadSpec;
 
 pub use final_reads::FinalReads;

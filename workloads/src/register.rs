@@ -15,9 +15,9 @@
 //! read. So a key with many of them is retired early: it would be slow to check, and hide
 //! violations.
 
-use checker::quorum::Level;
 use checker::{Budget, Checker, Conflicts, Function, Gap, History, Keyspace};
 use rand::rngs::ChaCha8Rng;
+use settings::Level;
 
 use crate::driver::ClientOptions;
 use crate::generator::Generator;

@@ -8,7 +8,6 @@ pub mod finding;
 pub mod level;
 pub(crate) mod needs;
 pub(crate) mod obligation;
-pub mod quorum;
 pub(crate) mod ruling;
 pub mod shrink;
 pub(crate) mod signature;

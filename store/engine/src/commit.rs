@@ -44,6 +44,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use settings::Sync;
+
 use super::completions::Completions;
 use super::log::Segment;
 use super::log_writer::Writer;
@@ -52,7 +54,6 @@ use super::pressure::Flow;
 use super::queue::Waiting;
 use super::state::{Frozen, State};
 use super::tree::Tree;
-use crate::Sync;
 use crate::interface::{Batch, EngineError};
 use crate::shield::catch_panic;
 

@@ -34,9 +34,10 @@ mod tests {
     use std::sync::{Arc, mpsc};
     use std::time::Duration;
 
+    use settings::Sync;
+
     use super::super::{Lsm, Options};
     use super::*;
-    use crate::Sync;
     use crate::interface::{Batch, Engine};
     use vfs::ModelDisk;
 

@@ -68,7 +68,6 @@ pub mod shield;
 mod snapshot;
 mod state;
 mod statistics;
-mod sync_mode;
 mod table;
 pub mod time_slice;
 mod tree;
@@ -92,7 +91,6 @@ pub use rewrite::Rewrite;
 pub use set_aside::set_aside;
 pub use snapshot::{Range, Snapshot};
 pub use statistics::Statistics;
-pub use sync_mode::Sync;
 pub use table::TableShape;
 pub use tree::Tree;
 

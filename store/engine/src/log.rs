@@ -6,7 +6,7 @@
 //! (see [`format`](super::format)). Zeros at the end of a segment are space allocated ahead, and are neither.
 //!
 //! Segments are numbered without gaps from the oldest that the manifest names, and sequence numbers run
-//! through them without gaps. If each write is synced ([`Sync::Always`](crate::Sync::Always)), a segment is
+//! through them without gaps. If each write is synced ([`Sync::Always`](settings::Sync::Always)), a segment is
 //! synced to its last record before the next one is created, and the next header says so. In the other modes
 //! the header states how far the last sync reached. After a power loss, the tear may then lie in any segment
 //! from there on, and the log ends at it ([`End`]).

@@ -2,10 +2,11 @@
 
 use std::time::Instant;
 
+use settings::Sync;
+
 use super::format::put_record;
 use super::log::{Recovered, Segment, SyncTracker};
 use super::queue::Waiting;
-use crate::Sync;
 use crate::interface::{Batch, EngineError};
 
 /// Size up to which the buffer for encoded records is kept between groups.

@@ -19,6 +19,7 @@ use std::thread::{JoinHandle, ThreadId};
 use std::time::Duration;
 
 use bytes::Bytes;
+use settings::Sync;
 use vfs::{SystemDisk, Vfs};
 
 use super::completions::CompletionHandler;
@@ -27,7 +28,6 @@ use super::queue::Woken;
 use super::snapshot::Snapshot;
 use super::statistics::Statistics;
 use super::tree::Tree;
-use crate::Sync;
 use crate::interface::{Batch, Done, Engine, EngineError, Load, RangePage, Refused};
 use crate::time_slice::take_turns;
 

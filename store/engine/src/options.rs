@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use settings::Sync;
+
 use super::compaction_filter::CompactionFilter;
 use super::compression::Compression;
 use super::picker::Shape;
 use super::pressure::Bounds;
 use super::table::TableShape;
-use crate::Sync;
 
 /// The smallest size to which tables shrink, because each is an open file.
 const SCALED_BYTES_MIN: usize = 2048;

@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use instrumentation::mark::Mark;
+use settings::Sync;
 use tokio::sync::SetOnce;
 use vfs::Vfs;
 
@@ -33,7 +34,6 @@ use super::snapshot::Snapshot;
 use super::statistics::{Counters, Statistics};
 use super::table::{Pieces, Shared, Table, TableShape, TableWriter};
 use super::view::View;
-use crate::Sync;
 use crate::interface::{Batch, Done, EngineError, Refused};
 
 pub(super) type ChangeHook = Box<dyn Fn(&Tree) + Send + std::marker::Sync>;
@@ -61,7 +61,7 @@ pub struct Tree {
     /// The number of keys that were removed in bulk, until their space is freed.
     pub(super) bulk_removals: AtomicU64,
     /// The end of the log. The thread that holds this lock leads the group commit, and under
-    /// [`Sync::Always`](crate::Sync::Always) syncs the log too.
+    /// [`Sync::Always`](settings::Sync::Always) syncs the log too.
     writer: Mutex<Writer>,
     /// The stored manifest, except that `next_table` may be ahead. Locked while a new version is stored, so
     /// that flushes and merges are serialized.

@@ -24,7 +24,7 @@ pub enum Causality {
     Dotted,
     /// By server vectors, as vector clocks are usually taught. **Loses acknowledged writes** as
     /// soon as two clients write through one server; it exists to show that, see
-    /// [`Branches`](crate::replication::version::Branches).
+    /// `Branches`.
     ServerVector,
 }
 

@@ -1,8 +1,10 @@
 //! Consistency levels: how many replicas must answer a request, and in which data centres.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 /// How many replicas must answer a request. Written as a number, or as a name in any case:
@@ -28,7 +30,7 @@ pub enum Level {
 }
 
 /// All levels that have a name.
-pub(super) const NAMES: [(Level, &str); 7] = [
+const NAMES: [(Level, &str); 7] = [
     (Level::One, "ONE"),
     (Level::Quorum, "QUORUM"),
     (Level::All, "ALL"),
@@ -53,12 +55,36 @@ impl Level {
 
     /// The fewest replicas, wherever they are, that can fulfil this level for keys with these numbers of
     /// replicas in each data centre.
-    pub(crate) fn fewest(self, centres: &[usize]) -> Option<usize> {
+    pub fn fewest(self, centres: &[usize]) -> Option<usize> {
         let needed = centres.iter().filter_map(|&n| self.of(n));
         match self {
             Level::EachQuorum => Some(needed.sum()),
             level if level.is_local() => needed.min(),
             level => level.of(centres.iter().sum()),
+        }
+    }
+
+    /// Returns the fewest answers that suffice in the first data centre, given the `replicas` of each.
+    pub fn size<N: Copy + Into<usize>>(self, replicas: &[N]) -> usize {
+        let counts = || replicas.iter().map(|&it| it.into());
+        match self {
+            Level::Count(count) => count,
+            Level::One | Level::LocalOne => 1,
+            Level::Quorum => counts().sum::<usize>() / 2 + 1,
+            Level::All => counts().sum(),
+            Level::LocalQuorum => replicas[0].into() / 2 + 1,
+            Level::LocalAll => replicas[0].into(),
+            Level::EachQuorum => counts().map(|it| it / 2 + 1).sum(),
+        }
+    }
+
+    /// Whether these `answers` of the `replicas` in each data centre suffice for a client in the one at `home`.
+    pub fn is_met(self, answers: &[u8], replicas: &[u8], home: usize) -> bool {
+        let is_met_in = |at: usize| usize::from(answers[at]) >= self.size(&replicas[at..=at]);
+        match self {
+            Level::LocalOne | Level::LocalQuorum | Level::LocalAll => is_met_in(home),
+            Level::EachQuorum => (0..replicas.len()).all(is_met_in),
+            _ => usize::from(answers.iter().sum::<u8>()) >= self.size(replicas),
         }
     }
 
@@ -177,6 +203,20 @@ impl<'de> Deserialize<'de> for Level {
     }
 }
 
+impl JsonSchema for Level {
+    fn schema_name() -> Cow<'static, str> {
+        "Level".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let names = NAMES.map(|(_, name)| name);
+        let pattern = format!("^([1-9][0-9]*|{})$", names.join("|").to_lowercase());
+        let other =
+            json_schema!({ "type": ["integer", "string"], "minimum": 1, "pattern": pattern });
+        json_schema!({ "anyOf": [{ "enum": names }, other] })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -246,6 +286,26 @@ mod tests {
             let changed = ((read, &now[..]), (write, &before[..]));
             prop_assert!(!(overlap(changed.0, changed.1) && can_miss(changed.0, changed.1)));
         }
+    }
+
+    #[test]
+    fn in_one_data_centre_quorums_overlap_if_r_and_w_exceed_n() {
+        for n in 1..=5 {
+            for (r, w) in (1..=n).flat_map(|r| (1..=n).map(move |w| (r, w))) {
+                let overlaps = overlap((r.into(), &[n]), (w.into(), &[n]));
+                assert_eq!(overlaps, r + w > n, "N={n} R={r} W={w}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_cut_link_leaves_local_quorums_to_both_sites_and_a_global_one_to_the_larger() {
+        let served =
+            |level: Level| [([3, 0], 0), ([0, 2], 1)].map(|it| level.is_met(&it.0, &[3, 2], it.1));
+        assert_eq!(
+            [Level::LocalQuorum, Level::Quorum, Level::EachQuorum].map(served),
+            [[true; 2], [true, false], [false; 2]]
+        );
     }
 
     #[test]

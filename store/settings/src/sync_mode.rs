@@ -78,3 +78,22 @@ impl JsonSchema for Sync {
         json_schema!({ "anyOf": [{ "enum": ["always", "never"] }, interval] })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Sync;
+
+    #[test]
+    fn an_interval_is_read_in_any_unit_and_written_in_milliseconds() {
+        let read = |text: &str| text.parse::<Sync>();
+        assert_eq!(read("always"), Ok(Sync::Always));
+        assert_eq!(read("never"), Ok(Sync::Never));
+        assert_eq!(read("100ms"), Ok(Sync::Every(100)));
+        assert_eq!(read("2s"), Ok(Sync::Every(2_000)));
+        assert_eq!(read("1m"), Ok(Sync::Every(60_000)));
+        for wrong in ["", "0ms", "5", "5h", "ms", "-1s", "99999999999999999999s"] {
+            assert!(read(wrong).is_err(), "{wrong}");
+        }
+        assert_eq!(serde_yaml::to_string(&Sync::Every(2_000)).unwrap().trim(), "2000ms");
+    }
+}

@@ -12,7 +12,6 @@ mod availability;
 mod cart;
 mod convergence;
 mod freshness;
-mod level;
 mod page;
 mod routing;
 mod setup;

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use checker::quorum::Level;
 use itertools::Itertools as _;
 use serde::{Serialize, Serializer};
-
-use super::level;
+use settings::{Level, overlap};
 
 /// The conditions of all experiments.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -90,7 +88,11 @@ impl Setup {
 
     /// Whether every read quorum of `keyspace` shares a replica with every write quorum, while all nodes are up.
     pub fn overlaps(&self, keyspace: Keyspace) -> bool {
-        level::overlap(keyspace.levels(), &self.replicas())
+        let [read, write] = keyspace.levels();
+        let centres = self.replicas().into_iter().map(usize::from).collect_vec();
+        // `overlap` compares local levels within one data centre, but a sweep's reader and writer may be in two.
+        let can_be_apart = centres.len() > 1 && read.is_local() && write.is_local();
+        !can_be_apart && overlap((read, &centres), (write, &centres))
     }
 
     /// Whether theory guarantees that the reads of `keyspace` see every acknowledged write.
@@ -226,5 +228,35 @@ impl Keyspace {
 
     pub(super) fn policy_in_words(self) -> &'static str {
         if self.experiment == Experiment::SiblingCart { "vector clocks" } else { "last-write-wins" }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Level::{All, EachQuorum, LocalOne, LocalQuorum, Quorum};
+    use super::*;
+
+    fn overlaps(levels: [Level; 2], replicas: &[u8]) -> bool {
+        let centres =
+            replicas.iter().map(|&replicas| Datacentre { replicas, ..Datacentre::default() });
+        let setup = Setup { datacentres: centres.collect(), ..Setup::default() };
+        let keyspace = Keyspace::new(Experiment::Freshness, [1, 1], false, 1);
+        setup.overlaps(Keyspace { levels: Some(levels), ..keyspace })
+    }
+
+    #[test]
+    fn a_local_quorum_overlaps_only_with_one_that_covers_its_data_centre() {
+        for (levels, expected) in [
+            ([Quorum, Quorum], true),
+            ([LocalQuorum, LocalQuorum], false),
+            ([Quorum, LocalQuorum], false),
+            ([LocalQuorum, Quorum], false),
+            ([LocalQuorum, EachQuorum], true),
+            ([LocalOne, EachQuorum], false),
+            ([LocalOne, All], true),
+        ] {
+            assert_eq!(overlaps(levels, &[3, 2]), expected, "{levels:?}");
+        }
+        assert!(overlaps([LocalQuorum, LocalQuorum], &[3]));
     }
 }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use settings::Sync;
 use vfs::ModelDisk;
 
 use super::super::compression::Compression;
@@ -13,7 +14,6 @@ use super::super::pressure::{Bound, Bounds};
 use super::super::table::TableShape;
 use super::super::tree::Tree;
 use super::{Inspection, Verification, inspect, verify};
-use crate::Sync;
 use crate::interface::{Batch, EngineError};
 
 mod busy;
