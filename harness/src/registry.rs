@@ -54,6 +54,7 @@ fn built_ins() -> Registry {
         ready_made: targets::READY_MADE,
         build_target: targets::build,
         faults: FAULTS,
+        bugs: bundled::bugs(),
         custom_faults: Vec::new(),
     }
 }

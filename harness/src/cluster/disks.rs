@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
@@ -13,7 +13,7 @@ use crate::cluster::node::{Excuse, Node};
 use crate::plan::Plan;
 use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use crate::plan::seed::Seed;
-use crate::plan::targets::keyspaces::StopLeftover;
+use crate::plan::targets::NodeContext;
 
 /// The data directory of one node.
 pub struct Disk<'a> {
@@ -34,25 +34,14 @@ impl Disk<'_> {
         node.runner.ask(Request::Erase)
     }
 
-    /// Replaces the data of a killed node with that of another cluster, and returns how many of the node's
-    /// keys are deleted in it. Until its disk is erased, the node may refuse to run without that being a crash.
-    pub(crate) async fn replace_with_foreign(&mut self) -> Result<usize> {
-        let target = self.plan.suite.cluster.target();
-        let api = target.require_keyspaces()?;
-        let keys = api.sample_keys(&self.node.probe.node);
-        self.erase()?;
-        let created = api.create_foreign_directory(&self.node.probe.node, &keys).await;
-        created.context("failed to create the data directory of another cluster")?;
-        self.node.is_rolled_back = true;
-        Ok(keys.len())
+    /// Returns the node's addresses and directories.
+    pub(crate) fn node(&self) -> &NodeContext {
+        &self.node.probe.node
     }
 
-    /// Deletes all data of a killed node, and starts a member of an earlier cluster that dials it.
-    pub(crate) async fn erase_beside_leftover(&mut self) -> Result<StopLeftover> {
-        self.erase()?;
-        let target = self.plan.suite.cluster.target();
-        let api = target.require_keyspaces()?;
-        api.start_leftover(&self.node.probe.node).await.context("failed to start the leftover node")
+    /// Lets the node refuse to run without that being a crash, until its disk is erased.
+    pub(crate) fn allow_refusal(&mut self) {
+        self.node.is_rolled_back = true;
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.

@@ -6,7 +6,10 @@
 use std::slice::from_ref;
 
 use super::prelude::*;
-use crate::cluster::FirstSteps;
+use crate::cluster::{Disk, FirstSteps};
+use crate::targets::bundled::foreign;
+use crate::targets::bundled::keyspaces::read_config;
+use anyhow::Context as _;
 
 const OUTCOME: &str = "on the foreign directory";
 
@@ -61,7 +64,7 @@ impl FaultAction for ForeignDisk {
         };
         self.is_injected = true;
         cx.evidence.note("exit", exit.to_string());
-        let deleted = cx.cluster.disk(&self.node)?.replace_with_foreign().await?;
+        let deleted = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
         cx.evidence.note("keys deleted in the other cluster", deleted);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
         cx.evidence.set_effective(deleted > 0 && start != Some(FirstSteps::Unknown));
@@ -85,4 +88,15 @@ impl FaultAction for ForeignDisk {
         cx.cluster.disk(&self.node)?.erase()?;
         Healed::restart(node, cx.cluster).await
     }
+}
+
+/// Replaces the data of a killed node with that of another cluster. Returns how many of its keys are deleted there.
+async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
+    let keys = foreign::sample_keys(&disk.node().data);
+    disk.erase()?;
+    let config = read_config(disk.node())?;
+    let created = foreign::create(config, &keys).await;
+    created.context("failed to create the data directory of another cluster")?;
+    disk.allow_refusal();
+    Ok(keys.len())
 }

@@ -7,7 +7,9 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 use crate::plan::grudge::Grudge;
-use crate::plan::targets::keyspaces::StopLeftover;
+use crate::targets::bundled::foreign::{self, StopLeftover};
+use crate::targets::bundled::keyspaces::read_config;
+use anyhow::Context as _;
 
 pub(crate) struct LeftoverNode {
     node: String,
@@ -66,7 +68,11 @@ impl FaultAction for LeftoverNode {
         cx.evidence.note("exit", exit.to_string());
         let all = cx.cluster.plan.suite.node_names();
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
-        self.stop_leftover = Some(cx.cluster.disk(&self.node)?.erase_beside_leftover().await?);
+        let mut disk = cx.cluster.disk(&self.node)?;
+        disk.erase()?;
+        let (config, home) = (read_config(disk.node())?, disk.node().local_home.clone());
+        let started = foreign::start_leftover(config, &home).await;
+        self.stop_leftover = Some(started.context("failed to start the leftover node")?);
         cx.cluster.start_and_watch(node).await?;
         Ok(())
     }

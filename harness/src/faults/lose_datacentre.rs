@@ -20,6 +20,7 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use checker::FaultWindow;
+use settings::Level;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -32,7 +33,7 @@ use crate::cluster::members::{Nodes, Survey};
 use crate::cluster::tasks::{JoinHandle, spawn};
 use crate::plan::configuration::Configuration;
 use crate::plan::fault::members::keeps_majority;
-use crate::plan::suite::{Load, known_datacentre};
+use crate::plan::suite::{Load, known_datacentre, spread_replicas};
 use crate::plan::targets::membership::View;
 
 fault_options! {
@@ -77,23 +78,32 @@ fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
     if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
-    let configuration = Configuration::initial(suite);
-    let loses = |load: &&Load| {
-        let keyspace = load.workload.keyspace();
-        let is_local = suite.cluster.keyspaces.get(keyspace).is_some_and(|it| it.w.is_local());
-        let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
-        suite
-            .cluster
-            .target()
-            .keyspaces()
-            .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, nodes))
-            && (!is_local || is_written_there)
-    };
+    let loses = |load: &&Load| may_hold_all_copies(suite, load, datacentre);
     let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
     Some(format!(
         "all copies of a write to keyspace `{lost}` may be in `{datacentre}`: write with w: QUORUM, or \
          with clients elsewhere"
     ))
+}
+
+/// Whether all copies of an acknowledged write of `load` may be in `datacentre`. Without keyspaces or a `w` of the
+/// workload, a write is taken to wait for a majority of its replicas, as the other membership faults assume.
+fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
+    let (centres, keyspace) = (&suite.cluster.datacentres, load.workload.keyspace());
+    let (nodes, target) = (&centres[datacentre], suite.cluster.target());
+    let (w, may_hold) = if let Some(it) = suite.cluster.keyspaces.get(keyspace) {
+        (it.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
+    } else {
+        let w = load.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
+        let replicas =
+            spread_replicas(centres, target.info.declared_replicas.unwrap_or(suite.cluster.nodes));
+        let copies = replicas
+            .into_iter()
+            .map(|(name, count)| (if name == datacentre { count } else { 0 }, count));
+        (w, settings::may_hold_all_copies(w, &copies.collect::<Vec<_>>()))
+    };
+    let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
+    may_hold && (!w.is_local() || is_written_there)
 }
 
 affects!(LostDatacentre.nodes);
@@ -122,7 +132,7 @@ impl Fault for LoseDatacentre {
         evidence: "wait status of each process, epoch of the cluster's map before, without and with \
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
-        requires: &[Capability::Membership, Capability::Placement],
+        requires: &[Capability::Membership],
         selects: Selects::Nothing(
             "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
         ),

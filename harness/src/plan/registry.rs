@@ -9,7 +9,7 @@ use itertools::Itertools as _;
 use workloads::Protocol;
 
 use super::fault::FaultKind;
-use super::suite::{ValidationError, steps};
+use super::suite::{PlantedBug, ValidationError, steps};
 use super::targets::{BuiltIn, Description, Target, TargetSpec};
 
 /// Builds a target from its description, and from the ready-made target that it is `like`.
@@ -26,6 +26,8 @@ pub struct Registry {
     pub build_target: BuildTarget,
     /// The built-in faults. The seeds of explorations depend on their order.
     pub faults: &'static [FaultKind],
+    /// The bugs that targets can plant.
+    pub bugs: Vec<PlantedBug>,
     /// The faults that users of the library have added.
     pub custom_faults: Vec<&'static FaultKind>,
 }
@@ -144,4 +146,8 @@ pub(crate) fn faults() -> impl Iterator<Item = &'static FaultKind> {
 /// Returns the fault of this name.
 pub(crate) fn fault(name: &str) -> Option<&'static FaultKind> {
     faults().find(|it| it.info.name == name)
+}
+
+pub(crate) fn bugs() -> Vec<PlantedBug> {
+    read().bugs.clone()
 }

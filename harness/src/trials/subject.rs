@@ -68,7 +68,7 @@ impl Subject {
         let (Document::Suite(suite)
         | Document::Plan(Plan { suite, .. })
         | Document::Benchmark(suite, _)) = &mut document;
-        if !suite.cluster.target().info.needs_sandbox {
+        if suite.cluster.target().info.is_own_program {
             return Ok(Subject { program: Some(build.to_owned()), ..self.clone() });
         }
         // A bare file name would be looked up in `PATH`, where another build may be.

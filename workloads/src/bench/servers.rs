@@ -58,7 +58,7 @@ impl BenchProtocol {
     /// Returns the protocol for a kind of client, or `None` if its server has no keys with values.
     pub fn of(speaks: &Protocol) -> Option<BenchProtocol> {
         Some(match speaks {
-            Protocol::Redis => BenchProtocol::Resp,
+            Protocol::Resp | Protocol::Redis => BenchProtocol::Resp,
             Protocol::RedisWait => BenchProtocol::RespWait,
             Protocol::Etcd => BenchProtocol::Etcd(Reads::Linearizable),
             Protocol::EtcdSerializable => BenchProtocol::Etcd(Reads::Serializable),

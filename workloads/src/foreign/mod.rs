@@ -38,10 +38,10 @@ const NOT_REPLICA: &str = "NOTREPLICA";
     expecting = "the name of a client, such as redis, or { command: [python3, client.py] }"
 )]
 pub enum Protocol {
-    /// The bundled store's own clients.
-    // Only a name that suites can write. It supports no operation here, because that target has its own driver.
+    /// RESP, on nodes that all serve every request. Its target brings its own driver, so suites cannot name it.
     #[default]
-    Schism,
+    #[serde(skip)]
+    Resp,
     /// Redis, Valkey and other servers with its commands. Clients look for a server that takes
     /// writes.
     Redis,

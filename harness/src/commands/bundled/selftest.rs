@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
+use crate::targets::bundled::Bug;
 use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
-use store::Bug;
 use store_cli::Failure;
 
 use crate::options::execution::conclude;

@@ -84,7 +84,7 @@ fn report_history(
             format!("this run never completed; `schism check {source}` checks what it recorded")
         })
         .map_err(Failure::usage)?;
-    if reproduction.is_bundled() {
+    if reproduction.is_from_bundle() {
         info.repeat = reproduction.replay_command();
     }
     let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;

@@ -135,14 +135,12 @@ fn of_file(source: &str, values: &Values) -> Result<Suite> {
 /// Custom clients and checkers may depend on the name, as do clients that derive tables or streams from it.
 pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
     use Protocol::{
-        Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Schism,
+        Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Resp,
     };
     let protocol = suite.cluster.target().info.protocol.clone();
     if !matches!(
         protocol,
-        Some(
-            Schism | Redis | RedisWait | RedisCluster | Etcd | EtcdSerializable | EtcdTransactions
-        )
+        Some(Resp | Redis | RedisWait | RedisCluster | Etcd | EtcdSerializable | EtcdTransactions)
     ) {
         return Ok(());
     }

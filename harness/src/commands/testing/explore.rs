@@ -73,7 +73,7 @@ pub(crate) struct ExploreArguments {
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
-    bug: Option<store::Bug>,
+    bug: Option<crate::plan::suite::PlantedBug>,
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,

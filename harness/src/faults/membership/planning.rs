@@ -51,13 +51,8 @@ pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), Validation
 pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
-        members.chunks(1).any(|node| {
-            suite
-                .cluster
-                .target()
-                .keyspaces()
-                .is_some_and(|it| it.may_hold_all_copies(&configuration, keyspace, node))
-        })
+        suite.cluster.supports(Capability::Placement)
+            && members.chunks(1).any(|node| configuration.may_hold_all_copies(keyspace, node))
     };
     let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";

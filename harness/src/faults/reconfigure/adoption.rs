@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::sync::Arc;
+
 use std::time::Duration;
 
 use tokio::time::sleep;
 
 use crate::cluster::tasks::{JoinSet, join_all};
 use crate::plan::configuration::Configuration;
-use crate::plan::targets::ResolvedTarget;
+use crate::targets::bundled::keyspaces::has_adopted;
 
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
@@ -23,7 +23,6 @@ const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
 pub(super) struct Adoption {
-    target: Arc<ResolvedTarget>,
     next: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
     /// Each task returns the name of its node.
@@ -33,49 +32,36 @@ pub(super) struct Adoption {
 
 impl Adoption {
     /// Begins to ask `nodes` whether they have the configuration `next`.
-    pub(super) fn watch(
-        target: Arc<ResolvedTarget>,
-        next: Configuration,
-        nodes: BTreeMap<String, SocketAddr>,
-    ) -> Adoption {
+    pub(super) fn watch(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> Adoption {
         let mut tasks = JoinSet::default();
         for (node, address) in nodes.clone() {
-            let (target, next) = (Arc::clone(&target), next.clone());
+            let next = next.clone();
             tasks.spawn(async move {
-                while ask(&target, &next, &node, address).await != THE_NEW_ONE {
+                while ask(&next, &node, address).await != THE_NEW_ONE {
                     sleep(ASK_AGAIN).await;
                 }
                 node
             });
         }
-        Adoption { target, next, nodes, tasks, adopted: BTreeSet::new() }
+        Adoption { next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
     /// Returns which configuration each node has. Those that have not shown the new one yet are asked
     /// once more.
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
-        let Adoption { target, next, nodes, tasks, adopted } = self;
+        let Adoption { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let asked = nodes.iter().map(|(node, address)| async {
             let is_known = adopted.contains(node);
-            (
-                node.clone(),
-                if is_known { THE_NEW_ONE } else { ask(target, next, node, *address).await },
-            )
+            (node.clone(), if is_known { THE_NEW_ONE } else { ask(next, node, *address).await })
         });
         join_all(asked).await.into_iter().collect()
     }
 }
 
 /// Asks `node` whether it has the configuration `next`.
-async fn ask(
-    target: &ResolvedTarget,
-    next: &Configuration,
-    node: &str,
-    address: SocketAddr,
-) -> &'static str {
-    let keyspaces = target.keyspaces().expect("`reconfigure` requires keyspaces");
-    match keyspaces.has_adopted(next, node, address).await {
+async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
+    match has_adopted(next, node, address).await {
         Ok(true) => THE_NEW_ONE,
         Ok(false) => ANOTHER_ONE,
         Err(_) => UNKNOWN,
@@ -136,14 +122,7 @@ mod tests {
         let (before, after) = before_and_after();
         for (has, reported) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
             let (address, _node) = n1_with(has).await;
-            let mut adoption = Adoption::watch(
-                Arc::new(ResolvedTarget::new(
-                    Arc::new(crate::targets::bundled::Bundled),
-                    &["n1".to_owned()],
-                )),
-                after.clone(),
-                [("n1".to_owned(), address)].into(),
-            );
+            let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
             assert_eq!(known(&mut adoption).await, reported);
         }
     }
@@ -152,14 +131,7 @@ mod tests {
     async fn a_node_that_has_shown_the_new_configuration_may_go_down() {
         let (_, after) = before_and_after();
         let (address, node) = n1_with(&after).await;
-        let mut adoption = Adoption::watch(
-            Arc::new(ResolvedTarget::new(
-                Arc::new(crate::targets::bundled::Bundled),
-                &["n1".to_owned()],
-            )),
-            after,
-            [("n1".to_owned(), address)].into(),
-        );
+        let mut adoption = Adoption::watch(after, [("n1".to_owned(), address)].into());
         for _ in 0..1_000 {
             if adoption.by_node().await["n1"] == THE_NEW_ONE && !adoption.adopted.is_empty() {
                 break;

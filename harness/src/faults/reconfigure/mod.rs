@@ -213,8 +213,8 @@ impl FaultAction for Reconfigure {
         let healed = Healed::restart(&self.stopped, cx.cluster).await?;
         let mut members = cx.cluster.addresses();
         members.retain(|node, _| self.members.contains(node));
-        let target = cx.cluster.target.clone();
-        self.adoption = self.next.take().map(|next| Adoption::watch(target, next, members));
+
+        self.adoption = self.next.take().map(|next| Adoption::watch(next, members));
         Ok(healed)
     }
 

@@ -96,7 +96,7 @@ impl Reproduction {
         })
     }
 
-    pub(crate) fn is_bundled(&self) -> bool {
+    pub(crate) fn is_from_bundle(&self) -> bool {
         self.bundle.is_some()
     }
 

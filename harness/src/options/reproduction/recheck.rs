@@ -16,7 +16,7 @@ impl Reproduction {
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
         let may_lack_it = matches!(self.kind, ReproductionKind::CrashState(_))
-            || self.is_bundled()
+            || self.is_from_bundle()
             || results::artifact::has_withheld_files(&self.path);
         (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
             .then(|| self.saved_result())

@@ -9,7 +9,7 @@ use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
 use crate::plan::fault::FaultSpec;
-use crate::plan::suite::store_options::Bug;
+use crate::plan::suite::PlantedBug;
 use crate::plan::suite::{
     ClusterSpec, DURATION_MAX, Phases, Suite, Timeouts, ValidationError, steps, validate_cluster,
     validate_with_optional_workloads,
@@ -27,7 +27,7 @@ pub(super) struct Document {
     suite: String,
     #[serde(default)]
     about: String,
-    bug: Option<Bug>,
+    bug: Option<PlantedBug>,
     cluster: ClusterSpec,
     #[serde(default)]
     timeouts: Timeouts,
@@ -103,10 +103,7 @@ impl Document {
         let file = self.bench.clone();
         let mix = asked.mix.or(file.mix).unwrap_or_default();
         let spike = asked.spike.or(file.spike);
-        let protocol = match &speaks {
-            workloads::Protocol::Schism => BenchProtocol::Resp,
-            other => BenchProtocol::of(other).ok_or_else(no_keys)?,
-        };
+        let protocol = BenchProtocol::of(&speaks).ok_or_else(no_keys)?;
         let takes_many = !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
         let kept = file
             .thresholds

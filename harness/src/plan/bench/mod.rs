@@ -31,11 +31,11 @@ pub(crate) use self::options::{Intervals, Options};
 pub(crate) use self::pace::{Pace, Ramp};
 pub(crate) use self::spike::Spike;
 pub(crate) use self::thresholds::{Threshold, split_period};
-use crate::plan::suite::store_options::{ConflictPolicy, Keyspace};
 use crate::plan::suite::{
     DURATION_MAX, Step, Suite, SuiteError, ValidationError, known_keyspace, steps,
 };
 use crate::plan::targets::Capability;
+use settings::{Keyspace, Policy};
 
 /// The generator visits every connection in each of its turns.
 const CONNECTIONS_MAX: u32 = 1000;
@@ -99,7 +99,9 @@ impl Benchmark {
         })?;
         asked.replication.apply(&mut benchmark.suite, &benchmark.keyspace, asked.is_external)?;
         let keyspace = benchmark.suite.cluster.keyspaces.get(&benchmark.keyspace);
-        if matches!(benchmark.speaks, Protocol::Schism) && keyspace.is_some_and(has_siblings) {
+        if benchmark.suite.cluster.supports(Capability::Placement)
+            && keyspace.is_some_and(has_siblings)
+        {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
         Ok(benchmark)
@@ -212,7 +214,7 @@ fn has_key(text: &str, key: &str) -> bool {
 }
 
 fn has_siblings(keyspace: &Keyspace) -> bool {
-    keyspace.policy == ConflictPolicy::Siblings
+    keyspace.policy == Policy::Siblings
 }
 
 fn within<T: Copy + Ord + std::fmt::Debug>(

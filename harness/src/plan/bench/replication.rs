@@ -3,18 +3,18 @@
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 
-use crate::plan::suite::store_options::{ConflictPolicy, Keyspace, Level};
 use crate::plan::suite::{Suite, validate_cluster};
 use crate::plan::targets::Capability;
 use crate::plan::words::named;
+use settings::{Keyspace, Level, Policy};
 
 /// The keyspace settings on the command line.
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 #[command(next_help_heading = "Replication (overrides the keyspace of the bundled store)")]
 pub(super) struct Replication {
     /// Conflict resolution policy: register, lww, siblings or consensus
-    #[arg(long, value_parser = named::<ConflictPolicy>)]
-    policy: Option<ConflictPolicy>,
+    #[arg(long, value_parser = named::<Policy>)]
+    policy: Option<Policy>,
     /// Replicas of each key; a smaller cluster grows to this size, and R and W default to a majority
     #[arg(short, long, value_name = "COUNT")]
     n: Option<usize>,
@@ -39,7 +39,7 @@ impl Replication {
             cluster.target_name()
         );
         let only_siblings =
-            Replication { policy: Some(ConflictPolicy::Siblings), ..Replication::default() };
+            Replication { policy: Some(Policy::Siblings), ..Replication::default() };
         if is_external && *self != only_siblings {
             bail!(
                 "-n, -r, -w and --policy cannot change the servers at --address: choose one of their \

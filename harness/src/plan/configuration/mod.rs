@@ -21,8 +21,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::suite::store_options::{Keyspace, Level};
 use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
+use settings::{Keyspace, Level};
 
 /// The largest weight that a node accepts.
 pub(crate) const WEIGHT_MAX: u32 = 1_000;
@@ -179,6 +179,18 @@ impl Configuration {
                 .push(node);
         }
         centres
+    }
+
+    /// Whether all copies of an acknowledged write to `keyspace` may be on these `nodes`.
+    pub(crate) fn may_hold_all_copies(&self, keyspace: &str, nodes: &[String]) -> bool {
+        let Some(&Keyspace { n, w, .. }) = self.keyspaces.get(keyspace) else {
+            return false;
+        };
+        let copies = self.centres().into_values().map(|centre| {
+            let among = centre.iter().filter(|node| nodes.contains(node)).count();
+            (among.min(n), centre.len().min(n))
+        });
+        settings::may_hold_all_copies(w, &copies.collect::<Vec<_>>())
     }
 
     /// Returns `suite` with this configuration as its initial one.

@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
-use super::store_options::{self, Keyspace, Limits};
+use super::store_options;
 use super::{ClusterSpec, Suite};
 use crate::plan::targets::{Capability, DEFAULT_PORT, TargetSpec};
+use settings::{Keyspace, Limits};
 
 impl Suite {
     /// Unsets the keys that have their default, unless that depends on the target's capabilities.

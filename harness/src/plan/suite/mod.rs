@@ -32,6 +32,7 @@ mod locate;
 mod parse;
 pub(crate) mod parser_error;
 mod placement;
+mod planted_bug;
 mod quorums;
 mod rate;
 pub(crate) mod roles;
@@ -70,11 +71,12 @@ pub(crate) use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
 pub use placement::Placement;
+pub use planted_bug::PlantedBug;
 pub(crate) use rate::HIGHEST_OPEN;
 pub use rate::{Moment, Rate};
 pub(crate) use sandbox::network::NODES_MAX;
+use settings::{Keyspace, Sync};
 pub use store_options::StoreOptions;
-use store_options::{Bug, Keyspace, Sync};
 pub(crate) use target::lacks;
 pub use timeouts::Timeouts;
 pub(crate) use validate::{
@@ -115,7 +117,7 @@ pub struct Suite {
     pub waive: Vec<checker::Waiver>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bug: Option<Bug>,
+    pub bug: Option<PlantedBug>,
     /// The nodes and their servers.
     pub cluster: ClusterSpec,
     /// Groups of clients and their operations.

@@ -14,7 +14,7 @@ use crate::plan::configuration::Weights;
 use crate::plan::scale::Policy;
 use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};
 use crate::plan::targets::{Capability, Description, TargetSpec};
-pub(crate) use store::{Bug, Keyspace, Level, Limits, Policy as ConflictPolicy, Sync};
+use settings::{Keyspace, Sync};
 
 /// The bundled store's name as a target.
 pub(crate) const TARGET: &str = "schism";

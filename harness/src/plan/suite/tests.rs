@@ -24,13 +24,13 @@ fn every_embedded_suite_is_valid() {
 
 #[test]
 fn every_bug_has_a_suite_that_plants_it() {
-    for &bug in store::Bug::ALL {
-        let embedded = Embedded::named(bug.name()).unwrap_or_else(|| panic!("{bug} has none"));
+    for bug in crate::plan::registry::bugs() {
+        let embedded = Embedded::named(bug.name).unwrap_or_else(|| panic!("{bug} has none"));
         let suite = Suite::parse(embedded.name, embedded.text).expect("it is valid");
         assert_eq!(suite.bug, Some(bug));
         assert_eq!(suite.clone().healthy().bug, None);
     }
-    assert_eq!(OF_BUGS.len(), store::Bug::ALL.len());
+    assert_eq!(OF_BUGS.len(), crate::plan::registry::bugs().len());
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn server_vectors_are_refused_where_there_are_no_siblings_and_read_where_there_a
     let (from, to) = vectors("siblings");
     let suite = Suite::parse("vectors", &smoke().replacen(&from, &to, 1)).expect("valid");
     let set = &suite.cluster.keyspaces["set"];
-    assert_eq!((set.causality, set.vector_limit), (store::Causality::ServerVector, Some(9)));
+    assert_eq!((set.causality, set.vector_limit), (settings::Causality::ServerVector, Some(9)));
 }
 
 #[test]

@@ -43,6 +43,11 @@ pub struct TargetInfo {
     /// Whether the server runs in its own namespaces, where clock and disk faults reach it from outside. Otherwise
     /// it must accept the options `--clock` and `--disk-faults`, and dial its peers at [`Peer::link`](super::Peer).
     pub needs_sandbox: bool,
+    /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
+    /// and explorations then use shorter times and higher rates.
+    pub is_lightweight: bool,
+    /// Whether the server is a command of the harness's own program, so that another build must make the whole run.
+    pub is_own_program: bool,
     /// Whether a node exits with code 254 or 255 on a data directory that it must not use.
     pub refuses_foreign_data: bool,
     /// Whether [`Status::catching_up`](super::Status::catching_up) is always 0.
@@ -80,6 +85,8 @@ impl TargetInfo {
             uses_program: true,
             relaunches: false,
             needs_sandbox: true,
+            is_lightweight: false,
+            is_own_program: false,
             refuses_foreign_data: false,
             is_always_caught_up: false,
             declared_replicas: None,

@@ -9,10 +9,13 @@ use store::backup::{Salvaged, salvage};
 use store::{Config, Member, Node};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+use workloads::BoxFuture;
 use workloads::connection::Connection;
 
 use crate::cluster::tasks::spawn;
-use crate::plan::targets::keyspaces::StopLeftover;
+
+/// Stops a leftover node when it is awaited or dropped. Returns whether it has reached its former member.
+pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;
 
 /// The other cluster deletes at most this many keys, because the nemesis waits for it.
 const KEYS_MAX: usize = 200;
@@ -23,7 +26,7 @@ const LEFTOVER: &str = "leftover";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns some of the keys in the data directory of a stopped node.
-pub(super) fn sample_keys(directory: &Path) -> Vec<String> {
+pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
     let mut keys = Vec::new();
     // A node that was killed in its first start has no files to read, and so no keys.
     let _ = salvage(directory, &mut |found, _| {
@@ -37,7 +40,7 @@ pub(super) fn sample_keys(directory: &Path) -> Vec<String> {
 }
 
 /// Runs the node of `config` as a new cluster of one, in which `keys` are written and deleted.
-pub(super) async fn create(config: Config, keys: &[String]) -> Result<()> {
+pub(crate) async fn create(config: Config, keys: &[String]) -> Result<()> {
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     let mut config = new_cluster(config);
     config.members = vec![Member::new(&config.node, address, ANY_PORT)];
@@ -54,7 +57,7 @@ pub(super) async fn create(config: Config, keys: &[String]) -> Result<()> {
 
 /// Starts a cluster like that of `config`, and lets a node with the name and the addresses of its node join
 /// it and stop. The cluster goes on dialling these addresses. `home` has the log of the real node.
-pub(super) async fn start_leftover(config: Config, home: &Path) -> Result<StopLeftover> {
+pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLeftover> {
     let mut config = new_cluster(config);
     let former = config.members.iter().find(|it| it.node == config.node);
     let former = former.context("the node is not among its members")?.clone();

@@ -10,32 +10,16 @@ use store::client::ConnectOptions;
 use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
-use super::{Bundled, config, control, foreign, survey};
+use super::{Bundled, config, control, survey};
 use crate::plan::Plan;
 use crate::plan::configuration::{self, Configuration};
 use crate::plan::scale::Survey;
 use crate::plan::targets::NodeContext;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces, StopLeftover};
+use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces};
 
 impl Keyspaces for Bundled {
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String> {
-        super::settings::of_keyspaces(plan)
-    }
-
-    fn may_hold_all_copies(
-        &self,
-        configuration: &Configuration,
-        keyspace: &str,
-        nodes: &[String],
-    ) -> bool {
-        let Some(&Keyspace { n, w, .. }) = configuration.keyspaces.get(keyspace) else {
-            return false;
-        };
-        let copies = configuration.centres().into_values().map(|centre| {
-            let among = centre.iter().filter(|node| nodes.contains(node)).count();
-            (among.min(n), centre.len().min(n))
-        });
-        store::config::may_hold_all_copies(w, &copies.collect::<Vec<_>>())
+        super::summary::of_keyspaces(plan)
     }
 
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String> {
@@ -43,24 +27,6 @@ impl Keyspaces for Bundled {
         let n = keyspace.map_or_else(|| Keyspace::default().n, |keyspace| keyspace.n);
         let list = ring(configuration).preference(Token::of(key.as_bytes()), n);
         list.primaries.iter().map(ToString::to_string).collect()
-    }
-
-    fn has_adopted<'a>(
-        &'a self,
-        configuration: &'a Configuration,
-        node: &'a str,
-        address: SocketAddr,
-    ) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move {
-            let roots = control::roots(address, Duration::from_millis(250)).await?;
-            let is_of_suite = |set: &String| {
-                set.split_once('/')
-                    .is_some_and(|(name, _)| configuration.keyspaces.contains_key(name))
-            };
-            let reported: BTreeSet<_> =
-                roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
-            Ok(reported == replica_sets(configuration, node))
-        })
     }
 
     fn configuration(&self, node: &NodeContext) -> Result<Configuration> {
@@ -103,22 +69,6 @@ impl Keyspaces for Bundled {
         serde_yaml::to_string(&file).context("failed to write a node's configuration as YAML")
     }
 
-    fn sample_keys(&self, node: &NodeContext) -> Vec<String> {
-        foreign::sample_keys(&node.data)
-    }
-
-    fn create_foreign_directory<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        keys: &'a [String],
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { foreign::create(read_config(node)?, keys).await })
-    }
-
-    fn start_leftover<'a>(&'a self, node: &'a NodeContext) -> BoxFuture<'a, Result<StopLeftover>> {
-        Box::pin(async move { foreign::start_leftover(read_config(node)?, &node.local_home).await })
-    }
-
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey> {
         Box::pin(async {
             let nodes = nodes.into_iter().map(Into::into).collect();
@@ -129,7 +79,8 @@ impl Keyspaces for Bundled {
     }
 }
 
-fn read_config(node: &NodeContext) -> Result<store::Config> {
+/// Reads the configuration with which `node` starts next.
+pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
     let path = node.local_home.join(CONFIG_FILE);
     let text = std::fs::read_to_string(&path)
         .with_context(|| format!("failed to read {}", path.display()))?;
@@ -158,4 +109,18 @@ pub(crate) fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSe
         own.map(move |set| format!("{name}/{set}"))
     });
     sets.collect()
+}
+
+/// Asks `node` whether its replica sets are those of `configuration`.
+pub(crate) async fn has_adopted(
+    configuration: &Configuration,
+    node: &str,
+    address: SocketAddr,
+) -> Result<bool> {
+    let roots = control::roots(address, Duration::from_millis(250)).await?;
+    let is_of_suite = |set: &String| {
+        set.split_once('/').is_some_and(|(name, _)| configuration.keyspaces.contains_key(name))
+    };
+    let reported: BTreeSet<_> = roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
+    Ok(reported == replica_sets(configuration, node))
 }

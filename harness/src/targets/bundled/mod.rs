@@ -4,14 +4,15 @@ pub mod clients;
 
 mod config;
 pub mod control;
-mod foreign;
+
+pub(crate) mod foreign;
 pub(crate) mod inspection;
 mod key_report;
 pub(crate) mod keyspaces;
 pub(crate) mod membership;
 pub(crate) mod node_hooks;
 pub(crate) mod scale;
-mod settings;
+mod summary;
 pub(crate) mod survey;
 mod validate;
 
@@ -21,6 +22,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use async_trait::async_trait;
+pub(crate) use store::Bug;
 use store_cli::INSECURE_VARIABLE;
 use workloads::Protocol;
 
@@ -29,7 +31,7 @@ use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
 use crate::plan::Plan;
 use crate::plan::configuration::Configuration;
 use crate::plan::suite::validate::PLANTED_BUGS;
-use crate::plan::suite::{Suite, ValidationError};
+use crate::plan::suite::{PlantedBug, Suite, ValidationError};
 use crate::plan::targets::inspection::Inspector;
 use crate::plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
 use crate::plan::targets::membership::MembershipApi;
@@ -42,6 +44,10 @@ pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
 
 /// The client port under `schism up`, so that `redis-cli -h n1` finds it.
 const REDIS_PORT: u16 = 6379;
+/// A node pings a silent peer after 150 ms, and gives it up 500 ms later.
+const FAILURE_DETECTION: Duration = Duration::from_millis(750);
+/// The operations per second of a sweep, for all settings together.
+const SWEEP_RATE: u32 = 900;
 /// A node can be told to crash at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
 /// A node exits on a data directory that it must not use.
@@ -55,7 +61,7 @@ pub(crate) struct Bundled;
 impl Target for Bundled {
     fn describe(&self, _: &[String]) -> TargetInfo {
         let mut info = TargetInfo::new(NAME, Arc::new(clients::StoreDriver));
-        info.protocol = Some(Protocol::Schism);
+        info.protocol = Some(Protocol::Resp);
         info.environment = Some(Arc::new(Bundled));
         info.ports = vec![CLIENT_PORT, PEER_PORT];
         info.interactive_port = Some(REDIS_PORT);
@@ -68,7 +74,12 @@ impl Target for Bundled {
             PLANTED_BUGS,
         ]);
         info.needs_sandbox = false;
+        info.is_lightweight = true;
+        info.is_own_program = true;
         info.refuses_foreign_data = true;
+        info.quorums.strict = true;
+        info.quorums.failure_detection = Some(FAILURE_DETECTION);
+        info.quorums.rate = Some(SWEEP_RATE);
         info
     }
 
@@ -135,4 +146,9 @@ impl Replicas for Bundled {
     fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         Some(self)
     }
+}
+
+/// Returns the bugs that `schism node --bug` can plant.
+pub(crate) fn bugs() -> Vec<PlantedBug> {
+    Bug::ALL.iter().map(|it| PlantedBug { name: it.name(), about: it.story() }).collect()
 }

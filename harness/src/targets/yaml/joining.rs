@@ -49,7 +49,7 @@ impl Description {
         let base: Description =
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
-        let (name, client) = (BUNDLED.to_owned(), Protocol::Schism);
+        let (name, client) = (BUNDLED.to_owned(), Protocol::Resp);
         let definition = Definition {
             name,
             client,

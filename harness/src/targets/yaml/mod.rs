@@ -80,10 +80,6 @@ impl Definition {
         let role_bases = ready_made::find_bases(&description)?;
         ready_made::assign_clients(&mut description, &role_bases)?;
         let client = description.client.get_or_insert(clients::NO_CLIENT).clone();
-        if client == Protocol::Schism {
-            let message = "only the bundled store supports these clients";
-            return Err(ValidationError::at(steps!["cluster", "target", "client"], message));
-        }
         operations::validate(&description.operations)?;
         validate_replicas(&description, &client)?;
         for role in &mut description.roles {

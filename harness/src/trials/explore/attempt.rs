@@ -183,7 +183,7 @@ impl Attempt {
 /// Returns the name of the servers in fingerprints, which omit the default target.
 pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
-    if name == crate::targets::bundled::NAME { String::new() } else { name }
+    if name == crate::plan::suite::store_options::TARGET { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.

@@ -4,8 +4,8 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
 use serde_json::{Value, json};
-use store::Policy;
-use store::config::Quorum;
+use settings::Policy;
+use settings::Quorum;
 use workloads::Protocol;
 
 use super::table::{Row, Table};
@@ -39,7 +39,7 @@ pub(crate) struct Axes {
     policy: Vec<Policy>,
     /// When a write is durable: always, never, or an interval such as 100ms
     #[arg(long, value_delimiter = ',', default_value = "always")]
-    sync: Vec<store::Sync>,
+    sync: Vec<settings::Sync>,
     /// An external target instead of the bundled store; see `schism targets`
     #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
     target: Option<String>,

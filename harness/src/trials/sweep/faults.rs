@@ -88,7 +88,7 @@ impl Fault {
         targets: &[Arc<ResolvedTarget>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times = if targets.iter().all(|it| it.supports(Capability::Placement)) {
+        let times = if targets.iter().all(|it| it.info.is_lightweight) {
             TIMES_MS
         } else {
             TIMES_OF_TARGETS_MS

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use itertools::Itertools as _;
 use results::sweep::{Expected, Heading};
-use store::Policy;
+use settings::Policy;
 
 use super::prediction::Prediction;
 use super::{Fault, theory};

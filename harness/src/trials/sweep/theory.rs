@@ -6,8 +6,8 @@
 
 use checker::pbs::PartialQuorum;
 use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
-use store::config::Quorum;
-use store::{Level, Policy, Sync};
+use settings::Quorum;
+use settings::{Level, Policy, Sync};
 use workloads::WorkloadSpec;
 
 use super::Fault;

@@ -13,7 +13,7 @@ use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::suite::Suite;
-use crate::plan::suite::store_options::{ConflictPolicy, Level, Sync};
+use settings::{Level, Policy, Sync};
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
@@ -225,10 +225,8 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     // An isolated member answers reads with R=1 from a copy that gets no more writes.
     let reads_stale_copy =
         fault.has(Tag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
-    let uses_clocks = cluster
-        .keyspaces
-        .iter()
-        .any(|(name, it)| it.policy == ConflictPolicy::Lww || name == "lock");
+    let uses_clocks =
+        cluster.keyspaces.iter().any(|(name, it)| it.policy == Policy::Lww || name == "lock");
     let conditions = [
         (Tag::SkewsClock, !uses_clocks),
         (Tag::InterceptsDisk, is_synced),

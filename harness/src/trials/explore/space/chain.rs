@@ -36,9 +36,10 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);
         let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
-        // An external target is not known to survive two faults of one kind at once.
+        // Only keyspaces say which guarantees hold under two faults of one kind at once.
         let is_own_kind = |it: &&FaultSpec| {
-            it.kind() == fault.kind() && suite.cluster.target().info.needs_sandbox
+            it.kind() == fault.kind()
+                && !suite.cluster.supports(crate::plan::targets::Capability::Placement)
         };
         let ends = suite.faults.iter().filter(is_own_kind).map(FaultSpec::pace);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();

@@ -39,12 +39,10 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
     Ok(())
 }
 
-/// Whether `suite` has several external nodes, and no way to tell a leader among them.
+/// Whether `suite` has several nodes, no way to tell a leader among them, and no keyspaces.
 pub(super) fn is_leaderless(suite: &Suite) -> bool {
     let lacks = |capability| !suite.cluster.supports(capability);
-    suite.cluster.nodes > 1
-        && lacks(Capability::Leader)
-        && suite.cluster.target().info.needs_sandbox
+    suite.cluster.nodes > 1 && lacks(Capability::Leader) && lacks(Capability::Placement)
 }
 
 /// Varies all workloads of `suite`, within what it promises.

@@ -34,7 +34,7 @@ pub(crate) use scenarios::Opening;
 use crate::plan::Plan;
 use crate::plan::fault::{FaultSpec, Tag};
 use crate::plan::seed::Seed;
-use crate::plan::suite::store_options::Bug;
+use crate::plan::suite::PlantedBug;
 use crate::plan::suite::{Suite, validate};
 use crate::plan::targets::Capability;
 
@@ -58,7 +58,7 @@ pub(crate) struct Space {
     /// The kinds of faults. Empty: those of the suite, or all.
     pub(crate) faults: Vec<String>,
     /// A bug to plant in the bundled store.
-    pub(crate) bug: Option<Bug>,
+    pub(crate) bug: Option<PlantedBug>,
     /// Whether this machine cannot intercept the file operations of external servers.
     #[serde(default)]
     pub(crate) lacks_fuse: bool,
@@ -198,8 +198,8 @@ fn require_recovery(suite: &mut Suite) {
         strict.phases.quiesce = suite.phases.quiesce * 2;
         strict.timeouts.recovery = suite.timeouts.recovery.map(|it| it * 2);
     }
-    let is_external = suite.cluster.target().info.needs_sandbox;
-    if is_external && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
+    let starts_slowly = !suite.cluster.target().info.is_lightweight;
+    if starts_slowly && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
         strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP);
     }
     if validate(&strict).is_ok() {

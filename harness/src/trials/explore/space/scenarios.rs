@@ -31,7 +31,7 @@ pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
 
 fn all(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
     // Other servers need seconds for an election or a restart.
-    let lasting = if !suite.cluster.target().info.needs_sandbox { "6s" } else { "25s" };
+    let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
     let offers = LIBRARY.keys().map(|name| {
         let keys =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });

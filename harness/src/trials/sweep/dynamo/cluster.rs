@@ -39,14 +39,14 @@ impl DynamoTable {
         let own = subject.variables()?.remove("n");
         values.extend(asked.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
         let mut suite = subject.parse(&values)?;
-        let is_bundled = suite.cluster.supports(Capability::Placement);
+        let has_keyspaces = suite.cluster.supports(Capability::Placement);
         let own = own.and_then(|it| it.parse().ok());
         let n = asked.or(own).or((!subject.is_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
-        let replicas = if is_bundled {
+        let replicas = if has_keyspaces {
             let own = suite.cluster.keyspaces.values().next().map(|it| it.n);
             let n = n.map(usize::from).or(own).unwrap_or(REPLICAS.into());
             let each = datacentres.values().map(|it| it.len().min(n)).collect_vec();
@@ -83,8 +83,7 @@ impl DynamoTable {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_suite {
             // Other servers start slowly, and with N nodes theory gives exact shares.
-            let is_bundled = suite.cluster.supports(Capability::Placement);
-            suite.cluster.nodes = usize::from(if !is_bundled {
+            suite.cluster.nodes = usize::from(if !suite.cluster.target().info.is_lightweight {
                 n | 1
             } else if n < 5 {
                 5

@@ -15,7 +15,7 @@ use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
 use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
-use store::config::Quorum;
+use settings::Quorum;
 use workloads::Level;
 
 use self::cluster::Cluster;
@@ -27,16 +27,14 @@ use crate::plan::targets::Quorums;
 use crate::plan::words::{duration_or_seconds, named};
 use crate::run::quiesce::SETTLE;
 
-/// The default operations per second of a configuration, and their limit for all configurations together.
+/// The default operations per second of a configuration, on a lightweight target.
 const RATE: u32 = 100;
-const TOTAL_RATE_MAX: u32 = 900;
+
 /// Other servers and their clients need several times the CPU for an operation.
 const RATE_OF_TARGETS: u32 = 16;
 const TOTAL_RATE_OF_TARGETS_MAX: u32 = 144;
 /// The store hedges a read after a hundredth of its timeout.
 const HEDGE_SHARE: u32 = 100;
-/// The store pings a silent peer after 150 ms, and gives it up 500 ms later.
-const DETECTION: Duration = Duration::from_millis(750);
 const LASTING: Duration = Duration::from_millis(3500);
 /// How long a fault of another target goes on by default after its failure detection, and at least.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
@@ -124,8 +122,13 @@ impl DynamoTable {
 }
 
 impl Experiments<'_> {
-    fn is_bundled(&self) -> bool {
+    /// Whether the suite's keyspaces set the quorums and the conflict policy.
+    fn has_keyspaces(&self) -> bool {
         self.control == Control::Keyspace
+    }
+
+    fn is_lightweight(&self) -> bool {
+        self.cluster.suite.cluster.target().info.is_lightweight
     }
 
     fn validate(&self) -> Result<()> {
@@ -135,7 +138,7 @@ impl Experiments<'_> {
             for level in self.selected(levels) {
                 ensure!(level.of(n.into()).is_some(), "{name} is at most N, which is {n}");
                 if let Some(why) =
-                    self.quorums.refuse(level, n.into()).filter(|_| !self.is_bundled())
+                    self.quorums.refuse(level, n.into()).filter(|_| !self.has_keyspaces())
                 {
                     bail!("{name} {why}");
                 }
@@ -146,10 +149,11 @@ impl Experiments<'_> {
             "--fault takes partition and kill here; `schism sweep --policy lww` has the others"
         );
         ensure!(
-            self.is_bundled() || quorum.is_empty(),
+            self.has_keyspaces() || quorum.is_empty(),
             "--quorum is an option of the bundled store"
         );
-        let least = self.quorums.failure_detection.unwrap_or_default() + AFTER_DETECTION_MIN;
+        let detection = self.quorums.failure_detection.filter(|_| !self.is_lightweight());
+        let least = detection.unwrap_or_default() + AFTER_DETECTION_MIN;
         ensure!(
             (least..=LASTING_MAX).contains(&self.lasting()),
             "--lasting must outlast the target's failure detection: from {least:?} to {LASTING_MAX:?}"
@@ -163,13 +167,13 @@ impl Experiments<'_> {
         let mut setup = Setup::default();
         let name =
             if self.subject.is_suite { &self.cluster.suite.suite } else { &self.subject.name };
-        setup.target = (!self.is_bundled()).then(|| name.clone());
+        setup.target = (!self.has_keyspaces()).then(|| name.clone());
         setup.facts = TargetFacts {
-            has_known_placement: self.is_bundled(),
-            batches_writes: self.is_bundled(),
-            detects_faults_quickly: self.is_bundled(),
-            has_policies: self.is_bundled(),
-            reports_convergence: self.is_bundled(),
+            has_known_placement: self.has_keyspaces(),
+            batches_writes: self.is_lightweight(),
+            detects_faults_quickly: self.is_lightweight(),
+            has_policies: self.has_keyspaces(),
+            reports_convergence: self.has_keyspaces(),
         };
         setup.n = self.cluster.n();
         setup.nodes = self.cluster.suite.client_nodes().len() as u8;
@@ -180,26 +184,19 @@ impl Experiments<'_> {
         setup.delay_ms = milliseconds(lan.delay);
         setup.tail_ms = milliseconds(lan.tail);
         setup.tail_shape = lan.tail_shape;
-        setup.detection_ms = self.detection().map(|it| it.as_millis() as u64);
-        let share = if self.is_bundled() { HEDGE_SHARE } else { 1 };
+        setup.detection_ms = self.quorums.failure_detection.map(|it| it.as_millis() as u64);
+        let share = if self.has_keyspaces() { HEDGE_SHARE } else { 1 };
         setup.hedge_ms = milliseconds(self.timeout(Fault::None) / share);
         setup.settle = SETTLE;
         setup.keyspaces = self.keyspaces(&setup);
         setup
     }
 
-    fn detection(&self) -> Option<Duration> {
-        if self.is_bundled() { Some(DETECTION) } else { self.quorums.failure_detection }
-    }
-
     /// Returns the operations per second of each configuration.
     fn rate(&self) -> u32 {
         let count = self.selected(&self.options.r).len() * self.selected(&self.options.w).len();
-        let [usual, total] = if self.is_bundled() {
-            [RATE, TOTAL_RATE_MAX]
-        } else {
-            [RATE_OF_TARGETS, self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX)]
-        };
+        let usual = if self.is_lightweight() { RATE } else { RATE_OF_TARGETS };
+        let total = self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX);
         self.options.rate.unwrap_or(usual.min(total / count.max(1) as u32).max(2))
     }
 
@@ -208,8 +205,9 @@ impl Experiments<'_> {
         let seconds =
             (AFTER_DETECTION.as_secs() * u64::from(RATE_OF_TARGETS)) / u64::from(self.rate());
         let after_detection = AFTER_DETECTION.max(Duration::from_secs(seconds));
-        let of_target = self.detection().unwrap_or_default().saturating_add(after_detection);
-        self.options.lasting.unwrap_or(if self.is_bundled() { LASTING } else { of_target })
+        let of_target =
+            self.quorums.failure_detection.unwrap_or_default().saturating_add(after_detection);
+        self.options.lasting.unwrap_or(if self.is_lightweight() { LASTING } else { of_target })
     }
 
     /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
@@ -229,7 +227,7 @@ impl Experiments<'_> {
         let local = [Level::LocalOne, Level::LocalQuorum, Level::Quorum];
         let global = [Level::One, Level::Quorum, Level::All];
         let has_datacentres = self.cluster.replicas.len() > 1;
-        if has_datacentres && (self.is_bundled() || local.iter().all(has)) {
+        if has_datacentres && (self.has_keyspaces() || local.iter().all(has)) {
             local.into()
         } else if global.iter().all(has) {
             global.into()
@@ -265,7 +263,7 @@ impl Experiments<'_> {
             let keyspace =
                 |experiment, levels, rate| self.keyspace(experiment, levels, is_sloppy, rate);
             keyspaces.extend(levels.iter().map(|&it| keyspace(Experiment::Availability, it, rate)));
-            if self.is_bundled() {
+            if self.has_keyspaces() {
                 let count = Level::Count(usize::from(setup.n) / 2 + 1);
                 let majority =
                     [if setup.datacentres.is_empty() { count } else { Level::Quorum }; 2];
@@ -288,13 +286,13 @@ impl Experiments<'_> {
         let sizes = levels.map(|it| it.size(&self.cluster.replicas) as u8);
         let mut keyspace = Keyspace::new(experiment, sizes, is_sloppy, rate);
         keyspace.levels = is_named.then_some(levels);
-        keyspace.is_best_effort = !self.is_bundled() && !self.quorums.strict;
+        keyspace.is_best_effort = !self.quorums.strict;
         keyspace
     }
 
     fn selects_quorum(&self, is_sloppy: bool, setup: &Setup) -> bool {
         if self.options.quorum.is_empty() {
-            return !is_sloppy || self.is_bundled() && setup.nodes > setup.n;
+            return !is_sloppy || self.has_keyspaces() && setup.nodes > setup.n;
         }
         self.options.quorum.iter().any(|it| (*it == Quorum::Sloppy) == is_sloppy)
     }

@@ -39,7 +39,10 @@ struct Row {
 
 impl Experiments<'_> {
     pub(super) fn grid(&self, setup: &Setup) -> Result<Grid> {
-        let mut grid = Grid { detection: self.detection().unwrap_or_default(), ..Grid::default() };
+        let mut grid = Grid {
+            detection: self.quorums.failure_detection.unwrap_or_default(),
+            ..Grid::default()
+        };
         let mut clusters: Vec<(String, Suite)> = Vec::new();
         for row in self.rows(&setup.keyspaces) {
             let first = row.keyspaces[0];
@@ -61,12 +64,12 @@ impl Experiments<'_> {
                 suite.suite = grid.next_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
-                if !self.is_bundled() {
+                if !self.is_lightweight() {
                     // Before a fault, the second half is the baseline.
                     cell.warm_up =
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
-                if self.is_bundled() && setup.datacentres.is_empty() {
+                if self.has_keyspaces() && setup.datacentres.is_empty() {
                     cell.ready_made = Some(fault);
                 } else {
                     let predictions = row.keyspaces.iter().flat_map(|it| predict(setup, *it));
@@ -110,7 +113,7 @@ impl Experiments<'_> {
 
     /// Returns the faults of the experiment of `keyspace`, by name.
     fn columns(&self, keyspace: Keyspace, setup: &Setup) -> Result<Vec<(String, Column)>> {
-        let factor = if self.is_bundled() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
+        let factor = if self.is_lightweight() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
         let (kinds, lasting) = match keyspace.experiment {
             Experiment::Freshness => (vec![Fault::None], self.lasting() * factor),
             Experiment::Availability => (self.options.fault.clone(), self.lasting()),
@@ -162,7 +165,7 @@ impl Experiments<'_> {
         if fault == Fault::None && setup.probed_nodes.is_none() && setup.nodes > setup.n {
             suite.cluster.nodes = setup.n.into();
         }
-        suite.phases.warm_up = if self.is_bundled() {
+        suite.phases.warm_up = if self.has_keyspaces() {
             self.add_keyspaces(&mut suite, &row.keyspaces, fault)?;
             // Some carts must be finished before the fault.
             Duration::from_millis(if row.keyspaces[0].is_cart() { 3000 } else { 1500 })
@@ -211,7 +214,7 @@ impl Experiments<'_> {
     fn load(&self, keyspace: Keyspace, fault: Fault, nodes: u32, setup: &Setup) -> Value {
         let own = self.cluster.suite.workloads.first().map(|it| it.timeout);
         // The store gives up before its client does. Another server may never answer.
-        let (timeout, longest_wait) = if self.is_bundled() {
+        let (timeout, longest_wait) = if self.has_keyspaces() {
             (self.timeout(fault) * 3, self.timeout(Fault::Partition))
         } else {
             let timeout = (self.timeout(Fault::Partition) * 3).max(own.unwrap_or_default());
@@ -246,7 +249,7 @@ impl Experiments<'_> {
             // Final reads of thousands of keys would add half to the time. The runs with faults have them.
             options["checkers"] = json!(["stale-reads"]);
             options["final-keys"] = json!(10);
-        } else if self.is_bundled() {
+        } else if self.is_lightweight() {
             // Availability depends on where a key's replicas are, so keys change often.
             options["ops-per-key"] = json!(4);
         } else {
@@ -277,13 +280,13 @@ fn predict(setup: &Setup, keyspace: Keyspace) -> Vec<Prediction> {
         "the quorums need not overlap"
     };
     let stale_reads = if is_fresh { Expected::Holds } else { Expected::MayBreak(gap.to_owned()) };
-    let is_bundled = setup.target.is_none();
+    let converges = setup.facts.reports_convergence;
     // `lost-writes` expects a write on every replica in the end, which quorums alone do not guarantee.
-    let keeps_writes = is_bundled && keyspace.experiment != Experiment::LwwCart;
+    let keeps_writes = converges && keyspace.experiment != Experiment::LwwCart;
     let predictions = [
         ("stale-reads", Some(stale_reads)),
         ("lost-writes", keeps_writes.then_some(Expected::Holds)),
-        ("convergence", is_bundled.then_some(Expected::Holds)),
+        ("convergence", converges.then_some(Expected::Holds)),
     ];
     let predictions = predictions.into_iter().filter_map(|(checker, expected)| {
         Some(Prediction {

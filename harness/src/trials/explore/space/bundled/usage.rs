@@ -9,8 +9,8 @@ use workloads::KeyProperty::{
 
 use super::Quorums;
 use crate::plan::suite::Suite;
-use crate::plan::suite::store_options::Level;
 use crate::trials::explore::space::{Choices, parsed};
+use settings::Level;
 
 /// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
 const REAPING: [(&str, Option<Duration>); 4] = [
