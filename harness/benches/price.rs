@@ -27,20 +27,19 @@ use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
+use cluster::Cluster;
+use cluster::network::fabric::Fabric;
+use commands::process::{Process, command};
 use futures_util::future::try_join_all;
-use harness::cluster::Cluster;
-use harness::cluster::network::fabric::Fabric;
-use harness::plan::Plan;
-use harness::plan::grudge::Grudge;
-use harness::plan::seed::Seed;
-use harness::plan::suite::Suite;
+use plan::Plan;
+use plan::grudge::Grudge;
+use plan::seed::Seed;
+use plan::suite::Suite;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use results::RunDirectory;
 use sandbox::isolation;
 use workloads::connection::Connection;
-
-use commands::process::{Process, command};
 
 const PROGRAM: &str = "SCHISM_PROGRAM";
 const SUITE: &str = "

@@ -18,12 +18,12 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use harness::plan::seed::Seed;
-use harness::run::clients::pacing::Pacing;
-use harness::run::clients::slot::ClientSlot;
-use harness::run::clients::worker::{SharedGenerator, Worker};
-use harness::run::history::clock::Clock;
-use harness::run::history::recorder::Recorder;
+use plan::seed::Seed;
+use run::clients::pacing::Pacing;
+use run::clients::slot::ClientSlot;
+use run::clients::worker::{SharedGenerator, Worker};
+use run::history::clock::Clock;
+use run::history::recorder::Recorder;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -147,7 +147,7 @@ fn workload() -> (SharedGenerator, Arc<dyn Connector>) {
     let generator = workload.generator(Seed(1).stream("workload/register"));
     (
         Arc::new(Mutex::new(generator)),
-        workloads::connector(&*workload, &harness::targets::bundled::clients::StoreDriver, &[])
+        workloads::connector(&*workload, &bundled::clients::StoreDriver, &[])
             .expect("the store runs it"),
     )
 }

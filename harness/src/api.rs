@@ -13,11 +13,24 @@
 //! [The guide]: https://github.com/OWNER/schism/blob/main/docs/guides/library.md
 
 pub use async_trait::async_trait;
+pub use bundled::clients::StoreDriver;
 #[doc(inline)]
 pub use checker::{
     Anomaly, AnomalyKind, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event,
     Finding, Function, Gap, History, ModelChecker, Needs, Operation, Reason, ReplicaReads,
     SequentialModel, TypedHistory, Undecided, Value, Verdict, check, check_within,
+};
+#[doc(inline)]
+pub use cluster::Cluster;
+pub use cluster::{Disk, Links};
+pub use faults::{CustomFault, Evidence, Injection, register as register_fault};
+pub use plan::Plan;
+pub use plan::fault::Impaired;
+pub use plan::suite::{Suite, ValidationError};
+pub use plan::targets::{
+    Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
+    NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope, StartCondition,
+    Status, Target, TargetInfo, membership,
 };
 #[doc(inline)]
 pub use results::Snapshot;
@@ -32,19 +45,6 @@ pub use workloads::{
     test_template::QuietRequests,
 };
 
-#[doc(inline)]
-pub use crate::{
-    cluster::{Cluster, Disk, Links},
-    command_line::run_cli,
-    faults::{CustomFault, Evidence, Injection, register as register_fault},
-    plan::suite::ValidationError,
-    plan::targets::{
-        Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
-        NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
-        StartCondition, Status, Target, TargetInfo, membership,
-    },
-    plan::{Plan, fault::Impaired, suite::Suite},
-    registry::register_target,
-    targets::bundled::clients::StoreDriver,
-    trials::runner::{RunResult, Runner},
-};
+pub use crate::command_line::run_cli;
+pub use crate::registry::register_target;
+pub use crate::runner::{RunResult, Runner};

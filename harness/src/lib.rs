@@ -8,30 +8,14 @@
 //! To test your own server from `cargo test`, start at [`api`].
 
 pub mod api;
+mod registry;
+mod runner;
 
-// The command line. No layer below imports it.
+// The command line.
 mod command_line;
 mod commands;
 mod options;
 mod output;
-
-// The layers of ARCHITECTURE.md. They are public for the system tests and benchmarks, and may change freely.
-#[doc(hidden)]
-pub mod cluster;
-#[doc(hidden)]
-pub mod faults;
-mod migration;
-#[doc(hidden)]
-pub mod plan;
-mod registry;
-#[doc(hidden)]
-pub mod run;
-#[doc(hidden)]
-pub mod targets;
-mod trials;
-
-#[doc(hidden)]
-pub use trials::compare::Ratio;
 
 // Declared only for its features; see the manifest of the workspace.
 use once_cell as _;

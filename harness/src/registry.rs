@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::faults;
-use crate::plan::fault::FaultKind;
-use crate::plan::registry::{self, BuiltIns, Registry};
-use crate::plan::targets::Target;
-use crate::run::nemesis::fault::{SCENARIO, kind};
-use crate::targets::{self, bundled};
+use plan::fault::FaultKind;
+use plan::registry;
+use plan::registry::{BuiltIns, Registry};
+use plan::targets::Target;
+use run::nemesis::fault::{SCENARIO, kind};
 
 inventory::submit!(BuiltIns(built_ins));
 
@@ -23,12 +22,12 @@ static FAULTS: &[FaultKind] = &[
     kind::<faults::slow_start::SlowStart>(),
     kind::<faults::out_of_files::OutOfFiles>(),
     kind::<faults::power_loss::PowerLoss>(),
-    kind::<faults::crash_at::CrashAt>(),
+    kind::<bundled::faults::crash_at::CrashAt>(),
     kind::<faults::disk::Disk>(),
     kind::<faults::corruption::Corruption>(),
     kind::<faults::wipe::Wipe>(),
-    kind::<faults::swap_disks::SwapDisks>(),
-    kind::<faults::reconfigure::Reconfigure>(),
+    kind::<bundled::faults::swap_disks::SwapDisks>(),
+    kind::<bundled::faults::reconfigure::Reconfigure>(),
     kind::<faults::lose_datacentre::LoseDatacentre>(),
     kind::<faults::join::Join>(),
     kind::<faults::leave::Leave>(),
@@ -44,8 +43,8 @@ static FAULTS: &[FaultKind] = &[
     SCENARIO,
     kind::<faults::reset::Reset>(),
     kind::<faults::port_partition::PortPartition>(),
-    kind::<faults::foreign_disk::ForeignDisk>(),
-    kind::<faults::leftover_node::LeftoverNode>(),
+    kind::<bundled::faults::foreign_disk::ForeignDisk>(),
+    kind::<bundled::faults::leftover_node::LeftoverNode>(),
 ];
 
 fn built_ins() -> Registry {

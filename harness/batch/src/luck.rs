@@ -8,7 +8,7 @@ const RISK: f64 = 0.05;
 
 /// How often a bug has shown.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct BugRate {
+pub struct BugRate {
     shown: u32,
     runs: u32,
 }
@@ -26,9 +26,9 @@ impl FromStr for BugRate {
 }
 
 /// Valid runs in a row. It is displayed as what they prove, if the runs are independent.
-pub(crate) struct Passes {
-    pub(crate) count: usize,
-    pub(crate) rate: Option<BugRate>,
+pub struct Passes {
+    pub count: usize,
+    pub rate: Option<BugRate>,
 }
 
 impl fmt::Display for Passes {

@@ -10,37 +10,37 @@ use results::known::KnownOutcome;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Outcome {
+pub struct Outcome {
     /// Verdict of the run.
-    pub(crate) verdict: Verdict,
+    pub verdict: Verdict,
     /// The findings of each checker.
-    pub(crate) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
     /// The distinct failures.
-    pub(crate) symptoms: Vec<Symptom>,
+    pub symptoms: Vec<Symptom>,
     /// Which of the suite's known failures occurred.
-    pub(crate) known: Option<KnownOutcome>,
+    pub known: Option<KnownOutcome>,
     /// Number of operations of all clients.
-    pub(crate) operations: u64,
+    pub operations: u64,
     /// Time from the start of the process to its end.
-    pub(crate) took: Duration,
+    pub took: Duration,
     /// The directory of the run.
-    pub(crate) directory: PathBuf,
+    pub directory: PathBuf,
 }
 
 /// Returns the signatures of the anomalies in `findings` without their causes, each once, in their order.
-pub(crate) fn kinds(findings: &[Finding]) -> Vec<Signature> {
+pub fn kinds(findings: &[Finding]) -> Vec<Signature> {
     let symptoms = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
     symptoms.map(|it| Signature::new(&it.checker, &it.anomaly)).unique().collect()
 }
 
 impl Outcome {
     /// Returns the verdict on everything but the known failures.
-    pub(crate) fn conclusion(&self) -> Verdict {
+    pub fn conclusion(&self) -> Verdict {
         self.known.as_ref().map_or(self.verdict, |it| it.conclusion)
     }
 
     /// Returns the findings without the known failures.
-    pub(crate) fn unlisted(&self) -> Vec<Finding> {
+    pub fn unlisted(&self) -> Vec<Finding> {
         self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
     }
 
@@ -50,7 +50,7 @@ impl Outcome {
     }
 
     /// Returns the anomalies found by the checker `name`.
-    pub(crate) fn anomalies_of(&self, name: &str) -> &[Anomaly] {
+    pub fn anomalies_of(&self, name: &str) -> &[Anomaly] {
         let objects = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;
         self.findings.iter().find(objects).map_or(&[], |finding| &finding.anomalies)
     }

@@ -1,19 +1,19 @@
 //! Runs the cluster of a plan in a virtual machine that records it, or replays such a recording.
 //!
-//! The history is checked outside of the guest, by [`Pipeline::check`](crate::run::pipeline::Pipeline::check).
+//! The history is checked outside of the guest, by [`Pipeline::check`](run::pipeline::Pipeline::check).
 
 use std::time::Duration;
 
 use anyhow::Result;
+use cluster::network_mode::NetworkMode;
+use plan::Plan;
 use results::{RunDirectory, printable};
+use run::judge;
+use run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
+use run::progress::{Progress, status_line};
 use vm::{Ending, Recording, StopPoint, Tools};
 
 use super::executor::{signal_count, watch_signals};
-use crate::cluster::network_mode::NetworkMode;
-use crate::plan::Plan;
-use crate::run::judge;
-use crate::run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
-use crate::run::progress::{Progress, status_line};
 
 /// The guest time that a run may take besides its phases.
 const HANG_MARGIN: Duration = Duration::from_mins(30);
@@ -35,7 +35,7 @@ impl vm::Console for GuestConsole<'_> {
 }
 
 /// Runs the cluster in a guest. Fails only if the run cannot be set up.
-pub(crate) fn record(
+pub fn record(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,
@@ -44,7 +44,7 @@ pub(crate) fn record(
     setup::prepare(plan, observer)?;
     let mut options = plan.suite.record.clone().unwrap_or_default();
     // The guest resolves the plan's references again.
-    let text = crate::plan::references::to_yaml(plan)?;
+    let text = plan::references::to_yaml(plan)?;
     options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
     let run = vm::Run {
         directory: directory.path(),
@@ -62,7 +62,7 @@ pub(crate) fn record(
 }
 
 /// Replays `recording` into `directory`, and waits for a debugger at `stop`.
-pub(crate) fn replay(
+pub fn replay(
     recording: &Recording,
     directory: &RunDirectory,
     stop: Option<StopPoint>,
@@ -85,7 +85,7 @@ fn conclude(result: Result<Ending>) -> Ending {
 }
 
 /// Runs the cluster and the plan's checker commands, inside the guest.
-pub(crate) fn run_in_guest(
+pub fn run_in_guest(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,

@@ -5,24 +5,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
+use plan::Plan;
+use plan::suite::Suite;
 
 use super::executor::{Executor, Stop};
 use super::{Outcome, Seeds};
-use crate::plan::Plan;
-use crate::plan::suite::Suite;
 
 /// The settings that all searches of a command share.
-pub(crate) struct Search {
-    pub(crate) seeds: Seeds,
+pub struct Search {
+    pub seeds: Seeds,
     /// How long one suite is searched for an expected violation.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// Directory for runs. Only those of searches with an unexpected result are kept.
-    pub(crate) runs: PathBuf,
-    pub(crate) executor: Executor,
+    pub runs: PathBuf,
+    pub executor: Executor,
 }
 
 /// The results of one suite's runs so far, which decide whether its search continues.
-pub(super) trait Progress {
+pub trait Progress {
     /// Returns `None` when further runs are useless.
     fn next_run(&self, search: &Search) -> Option<NextRun>;
 
@@ -36,19 +36,14 @@ pub(super) trait Progress {
     }
 }
 
-pub(super) struct NextRun {
-    pub(super) seed: u64,
-    pub(super) directory_name: String,
+pub struct NextRun {
+    pub seed: u64,
+    pub directory_name: String,
 }
 
 impl Search {
     /// Runs `suite` below `home` until `progress` needs no more runs.
-    pub(super) fn repeat<P: Progress>(
-        &self,
-        suite: &Suite,
-        home: &Path,
-        mut progress: P,
-    ) -> Result<P> {
+    pub fn repeat<P: Progress>(&self, suite: &Suite, home: &Path, mut progress: P) -> Result<P> {
         while let Some(NextRun { seed, directory_name }) = progress.next_run(self) {
             let plan = Plan::resolve(suite.clone(), seed);
             match self.executor.run_plan(&plan, &home.join(directory_name)) {

@@ -8,26 +8,26 @@ use serde::{Deserialize, Serialize};
 /// Consecutive seeds, both ends included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(crate) struct Seeds {
-    pub(super) first: u64,
+pub struct Seeds {
+    pub first: u64,
     last: u64,
 }
 
 impl Seeds {
-    pub(crate) fn only(seed: u64) -> Seeds {
+    pub fn only(seed: u64) -> Seeds {
         Seeds { first: seed, last: seed }
     }
 
     /// Returns `count` seeds from `first` on, which may wrap around. *Requires* at least one.
-    pub(crate) fn counted(first: u64, count: u64) -> Seeds {
+    pub fn counted(first: u64, count: u64) -> Seeds {
         Seeds { first, last: first.wrapping_add(count - 1) }
     }
 
-    pub(crate) fn count(self) -> u64 {
+    pub fn count(self) -> u64 {
         self.last.wrapping_sub(self.first).saturating_add(1)
     }
 
-    pub(crate) fn iter(self) -> impl Iterator<Item = u64> + Clone {
+    pub fn iter(self) -> impl Iterator<Item = u64> + Clone {
         (0..self.count()).map(move |offset| self.first.wrapping_add(offset))
     }
 }

@@ -7,17 +7,17 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use plan::Plan;
+use plan::suite::store_options::to_yaml_without_ignored;
+use plan::suite::{ClusterSpec, Suite};
+use plan::targets::{Description, TargetSpec};
 use serde_yaml::Value;
 
 use super::executor::Job;
 use super::{write_text, write_yaml};
-use crate::plan::Plan;
-use crate::plan::suite::store_options::to_yaml_without_ignored;
-use crate::plan::suite::{ClusterSpec, Suite};
-use crate::plan::targets::{Description, TargetSpec};
 
 #[derive(Clone)]
-pub(crate) struct Subject {
+pub struct Subject {
     /// The file, or the name of an embedded suite.
     source: PathBuf,
     document: Document,
@@ -29,7 +29,7 @@ pub(crate) struct Subject {
 
 /// The parsed file.
 #[derive(Clone)]
-pub(crate) enum Document {
+pub enum Document {
     Suite(Suite),
     Plan(Plan),
     /// The cluster, and the whole file.
@@ -37,16 +37,16 @@ pub(crate) enum Document {
 }
 
 impl Subject {
-    pub(crate) fn new(source: &str, document: Document) -> Subject {
+    pub fn new(source: &str, document: Document) -> Subject {
         Subject { source: source.into(), document, program: None, options: Vec::new() }
     }
 
-    pub(crate) fn with_options(self, options: Vec<OsString>) -> Subject {
+    pub fn with_options(self, options: Vec<OsString>) -> Subject {
         Subject { options, ..self }
     }
 
     /// Returns its suite, or the cluster and the faults of a benchmark.
-    pub(crate) fn suite(&self) -> &Suite {
+    pub fn suite(&self) -> &Suite {
         let (Document::Suite(suite)
         | Document::Plan(Plan { suite, .. })
         | Document::Benchmark(suite, _)) = &self.document;
@@ -54,7 +54,7 @@ impl Subject {
     }
 
     /// Returns the command of `schism` that runs it.
-    pub(crate) fn command(&self) -> &'static str {
+    pub fn command(&self) -> &'static str {
         match self.document {
             Document::Suite(_) => "run",
             Document::Plan(_) => "replay",
@@ -63,7 +63,7 @@ impl Subject {
     }
 
     /// Returns this subject with `build` as its server. If that needs a changed file, it is written to `copy`.
-    pub(crate) fn with_build(&self, build: &Path, copy: PathBuf) -> Result<Subject> {
+    pub fn with_build(&self, build: &Path, copy: PathBuf) -> Result<Subject> {
         let mut document = self.document.clone();
         let (Document::Suite(suite)
         | Document::Plan(Plan { suite, .. })
@@ -96,7 +96,7 @@ impl Subject {
     }
 
     /// Returns a run below `directory`. A plan keeps its own seed.
-    pub(super) fn job(&self, seed: u64, directory: PathBuf) -> Job {
+    pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.command().into(), self.source.clone().into()];
         arguments.extend(self.options.iter().cloned());
         if !matches!(self.document, Document::Plan(_)) {

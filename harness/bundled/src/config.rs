@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use itertools::Itertools as _;
-
-use crate::plan::Plan;
-use crate::plan::configuration::Site;
-use crate::plan::suite::{ClusterSpec, Suite};
-use crate::plan::targets::{NodeContext, Peer};
+use plan::Plan;
+use plan::configuration::Site;
+use plan::suite::{ClusterSpec, Suite};
+use plan::targets::{NodeContext, Peer};
 
 /// Returns the configuration with which `node` first starts.
 pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
@@ -85,8 +84,9 @@ fn limits(spec: &ClusterSpec) -> store::Limits {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::Embedded;
+
     use super::*;
-    use crate::plan::suite::Embedded;
 
     #[test]
     fn a_node_reaps_as_often_as_its_suite_says() {

@@ -5,12 +5,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use plan::targets::Status;
 use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
-
-use crate::plan::targets::Status;
 
 /// Returns an error unless the node answers its clients.
 pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
@@ -50,7 +49,7 @@ impl BackgroundWork {
     }
 
     /// Describes the first kind of work that is pending, to follow the node's name.
-    pub(crate) fn pending(&self) -> Option<String> {
+    pub fn pending(&self) -> Option<String> {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
             ("waits for", self.late_tasks, "late answers"),
@@ -112,7 +111,7 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
     rows.collect::<Option<_>>().context("KV.ROOTS did not return pairs of strings")
 }
 
-pub use crate::cluster::clocks::read_time as clock;
+pub use cluster::clocks::read_time as clock;
 
 /// Sends one request on a connection of its own. An error reply is an error.
 pub(crate) async fn ask(

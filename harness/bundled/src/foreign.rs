@@ -5,14 +5,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use cluster::tasks::spawn;
 use store::backup::{Salvaged, salvage};
 use store::{Config, Member, Node};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use workloads::BoxFuture;
 use workloads::connection::Connection;
-
-use crate::cluster::tasks::spawn;
 
 /// Stops a leftover node when it is awaited or dropped. Returns whether it has reached its former member.
 pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use cluster::tasks::join_all;
+use plan::targets::NodeContext;
+use plan::targets::inspection::{Inspector, KeyReport, PeerView};
 use results::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use results::marks::{Hits, Marks};
 use store::client::resp::Reply;
@@ -14,9 +17,6 @@ use workloads::BoxFuture;
 
 use super::key_report::{self, NodeReply};
 use super::{Bundled, control};
-use crate::cluster::tasks::join_all;
-use crate::plan::targets::NodeContext;
-use crate::plan::targets::inspection::{Inspector, KeyReport, PeerView};
 
 impl Inspector for Bundled {
     fn show_key<'a>(

@@ -10,10 +10,9 @@ use std::collections::BTreeSet;
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
 use logs::escape::escape_except;
+use plan::targets::inspection::KeyReport;
 use serde_json::{Map, json};
 use store::replication::inspection::{Counters, KeyPlacement, KeyState, RecordState};
-
-use crate::plan::targets::inspection::KeyReport;
 
 pub(super) struct NodeReply {
     pub(super) node: String,

@@ -5,17 +5,17 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use plan::configuration::Configuration;
+use plan::scale::Survey;
+use plan::targets::NodeContext;
+use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces};
+use plan::{Plan, configuration};
 use store::Keyspace;
 use store::client::ConnectOptions;
 use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
 use super::{Bundled, config, control, survey};
-use crate::plan::Plan;
-use crate::plan::configuration::{self, Configuration};
-use crate::plan::scale::Survey;
-use crate::plan::targets::NodeContext;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces};
 
 impl Keyspaces for Bundled {
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String> {
@@ -101,7 +101,7 @@ fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {
 }
 
 /// Returns the replica sets of `node`, named as in its Merkle roots: `accounts/n1,n2,n3`.
-pub(crate) fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<String> {
+pub fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<String> {
     let ring = ring(configuration);
     let sets = configuration.keyspaces.iter().flat_map(|(name, keyspace)| {
         let sets = ring.replica_sets(keyspace.n).into_iter();

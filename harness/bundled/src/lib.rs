@@ -1,6 +1,8 @@
 //! The bundled store as a target.
 
 pub mod clients;
+pub mod faults;
+pub mod selftest;
 
 mod config;
 pub mod control;
@@ -8,10 +10,10 @@ pub mod control;
 pub(crate) mod foreign;
 pub(crate) mod inspection;
 mod key_report;
-pub(crate) mod keyspaces;
+pub mod keyspaces;
 pub(crate) mod membership;
-pub(crate) mod node_hooks;
-pub(crate) mod scale;
+pub mod node_hooks;
+pub mod scale;
 mod summary;
 pub(crate) mod survey;
 mod validate;
@@ -22,25 +24,23 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use async_trait::async_trait;
-pub(crate) use store::Bug;
-use store_cli::INSECURE_VARIABLE;
-use workloads::Protocol;
-
-use crate::cluster::marks;
-use crate::cluster::network::{CLIENT_PORT, PEER_PORT};
-use crate::plan::Plan;
-use crate::plan::configuration::Configuration;
-use crate::plan::suite::validate::PLANTED_BUGS;
-use crate::plan::suite::{PlantedBug, Suite, ValidationError};
-use crate::plan::targets::inspection::Inspector;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
-use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{
+use cluster::marks;
+use cluster::network::{CLIENT_PORT, PEER_PORT};
+use plan::Plan;
+use plan::configuration::Configuration;
+pub(crate) use plan::suite::store_options::TARGET as NAME;
+use plan::suite::validate::PLANTED_BUGS;
+use plan::suite::{PlantedBug, Suite, ValidationError};
+use plan::targets::inspection::Inspector;
+use plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
+use plan::targets::membership::MembershipApi;
+use plan::targets::{
     Capability, ClientEnvironment, Launch, NodeContext, ReplicaState, Replicas, Status, Target,
     TargetInfo,
 };
-
-pub(crate) use crate::plan::suite::store_options::TARGET as NAME;
+pub use store::Bug;
+use store_cli::INSECURE_VARIABLE;
+use workloads::Protocol;
 
 /// The client port under `schism up`, so that `redis-cli -h n1` finds it.
 const REDIS_PORT: u16 = 6379;
@@ -55,7 +55,7 @@ pub(crate) const DISK_IDENTITY: Capability =
     Capability::Custom("data directories that identify their node");
 
 /// The bundled store. Its nodes are `schism node` processes.
-pub(crate) struct Bundled;
+pub struct Bundled;
 
 #[async_trait]
 impl Target for Bundled {
@@ -149,6 +149,10 @@ impl Replicas for Bundled {
 }
 
 /// Returns the bugs that `schism node --bug` can plant.
-pub(crate) fn bugs() -> Vec<PlantedBug> {
+pub fn bugs() -> Vec<PlantedBug> {
     Bug::ALL.iter().map(|it| PlantedBug { name: it.name(), about: it.story() }).collect()
 }
+
+// Fills the registry, so that tests can parse suites.
+#[cfg(test)]
+use harness as _;

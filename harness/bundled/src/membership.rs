@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use plan::targets::NodeContext;
+use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use store::client::Endpoint;
 use store::client::command::ChangeOfMembers;
 use store::client::resp::Reply;
@@ -11,9 +13,7 @@ use workloads::connection::Connection;
 use workloads::{BoxFuture, RequestError};
 
 use super::Bundled;
-use crate::plan::targets::NodeContext;
-use crate::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use crate::targets::bundled::control;
+use crate::control;
 
 impl MembershipApi for Bundled {
     fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {

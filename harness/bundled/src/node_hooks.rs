@@ -11,10 +11,10 @@ use store::storage::lsm::vfs::Vfs;
 use store_cli::TestHooks;
 
 /// Connects a node to the control files that faults write.
-pub(crate) struct NodeHooks;
+pub struct NodeHooks;
 
 impl TestHooks for NodeHooks {
-    const MARKS_VARIABLE: &str = crate::cluster::marks::VARIABLE;
+    const MARKS_VARIABLE: &str = cluster::marks::VARIABLE;
 
     fn skewed_clock(control: &Path) -> io::Result<Arc<dyn Clock>> {
         Ok(Arc::new(SkewedClock(ClockReader::follow(control)?)))

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use plan::{Plan, configuration};
 use store::Level;
 use store::config::overlap;
-
-use crate::plan::{Plan, configuration};
 
 /// Returns the replication settings of each keyspace for the head of the report. If faults of the
 /// plan reconfigure a keyspace, its settings are listed in order.

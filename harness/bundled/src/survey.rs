@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use cluster::tasks::join_all;
+use plan::scale::{Report, Survey};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
 
 use super::control;
-use crate::cluster::tasks::join_all;
-use crate::plan::scale::{Report, Survey};
 
 /// How long a member may take for one answer.
 const ANSWER: Duration = Duration::from_secs(1);

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use checker::Function;
+use plan::configuration::{Configuration, validate_weights};
+use plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
 use store::Policy;
 use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::{Datatype, WorkloadSpec};
-
-use crate::plan::configuration::{Configuration, validate_weights};
-use crate::plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
 
 /// The lower limit of `reap-every` and `hint-age`. Each round of reaping asks every node.
 const TIMER_MIN: Duration = Duration::from_millis(10);
@@ -99,7 +98,7 @@ fn atomic_workloads(suite: &Suite) -> Result<(), ValidationError> {
 
 #[cfg(test)]
 mod tests {
-    use crate::plan::suite::Suite;
+    use plan::suite::Suite;
 
     #[test]
     fn a_workload_whose_commands_would_be_rejected_is_refused() {

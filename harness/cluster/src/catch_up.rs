@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use plan::targets::Capability;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::leadership;
-use crate::cluster::probe::Probe;
-use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::targets::Capability;
+use crate::leadership;
+use crate::probe::Probe;
+use crate::tasks::{JoinSet, join_all};
 
 /// How long a node may take to report its state, and the interval between two questions.
 const ANSWER: Duration = Duration::from_millis(250);
@@ -24,10 +24,10 @@ const ASK_AGAIN: Duration = Duration::from_millis(10);
 
 /// For each node, the number of replicas with which it has yet to compare its copies, or why it did
 /// not answer.
-pub(crate) type Standings = BTreeMap<String, Result<u64, String>>;
+pub type Standings = BTreeMap<String, Result<u64, String>>;
 
 /// Returns the first node that has not caught up and why, or `None` if all have.
-pub(crate) fn lag(standings: &Standings) -> Option<String> {
+pub fn lag(standings: &Standings) -> Option<String> {
     standings.iter().find_map(|(node, standing)| match standing {
         Ok(0) => None,
         Ok(replicas) => Some(behind(node, *replicas)),
@@ -36,12 +36,12 @@ pub(crate) fn lag(standings: &Standings) -> Option<String> {
 }
 
 /// Returns the message for a node that has not caught up.
-pub(crate) fn behind(node: &str, replicas: u64) -> String {
+pub fn behind(node: &str, replicas: u64) -> String {
     format!("{node} has yet to sync with {replicas} replicas")
 }
 
 /// Asks all of `nodes` at the same time.
-pub(crate) async fn ask(nodes: &BTreeMap<String, Probe>) -> Standings {
+pub async fn ask(nodes: &BTreeMap<String, Probe>) -> Standings {
     let asked = nodes.iter().map(|(name, node)| async move {
         let standing = node.status(ANSWER).await.map(|it| it.catching_up);
         (name.clone(), standing.map_err(|error| format!("{error:#}")))
@@ -70,25 +70,25 @@ pub(crate) async fn wait(
 /// Follows restarted nodes in background tasks until they are back, while the run goes on. Dropping
 /// it stops the tasks.
 #[derive(Default)]
-pub(crate) struct Watch {
+pub struct Watch {
     tasks: JoinSet<Back>,
     pollers: BTreeMap<String, Arc<Poller>>,
 }
 
 /// The restart of all nodes that a fault had ended, with the times it took.
 #[derive(Debug)]
-pub(crate) struct Back {
+pub struct Back {
     /// Number of the fault.
-    pub(crate) fault: u64,
+    pub fault: u64,
     /// Time until the last node answered.
-    pub(crate) answered: Duration,
+    pub answered: Duration,
     /// Time until the last node had caught up. `None` if they had not lost their disks.
-    pub(crate) caught_up: Option<Duration>,
+    pub caught_up: Option<Duration>,
 }
 
 /// When a restarted node counts as back.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Recovery {
+pub enum Recovery {
     /// It answers.
     Answers,
     /// It has caught up.
@@ -99,7 +99,7 @@ pub(crate) enum Recovery {
 
 impl Watch {
     /// Follows those of all `nodes` that were just `started`, until they are back.
-    pub(crate) fn follow(
+    pub fn follow(
         &mut self,
         fault: u64,
         started: Vec<String>,
@@ -135,12 +135,12 @@ impl Watch {
     }
 
     /// Returns a fault whose nodes have come back since the last call, if any.
-    pub(crate) fn seen(&mut self) -> Option<Back> {
+    pub fn seen(&mut self) -> Option<Back> {
         self.tasks.try_join_next()?.ok()
     }
 
     /// Waits for the next fault whose nodes come back, for at most `patience`.
-    pub(crate) async fn next(&mut self, patience: Duration) -> Option<Back> {
+    pub async fn next(&mut self, patience: Duration) -> Option<Back> {
         timeout(patience, self.tasks.join_next()).await.ok()??.ok()
     }
 }
@@ -177,7 +177,7 @@ impl Poller {
 
 /// Waits until a cluster is healthy after a restart of the node `name`: all `nodes` answer, and have what
 /// they missed. Tells `waits_for` what is missing.
-pub(crate) async fn until_healthy(
+pub async fn until_healthy(
     name: &str,
     nodes: &BTreeMap<String, Probe>,
     waits_for: &watch::Sender<String>,
@@ -239,14 +239,15 @@ fn most_received(name: &str, group: &str, standings: &leadership::Standings) -> 
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+    use std::sync::atomic::AtomicUsize;
+    use std::sync::atomic::Ordering::Relaxed;
 
+    use bundled::Bundled;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
     use workloads::Leadership;
 
     use super::*;
-    use crate::targets::bundled::Bundled;
 
     /// Starts a node that is at rest. Returns it, and the number of questions it has got.
     async fn node_at_rest() -> (BTreeMap<String, Probe>, Arc<AtomicUsize>) {

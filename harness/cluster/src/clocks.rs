@@ -12,40 +12,40 @@ use tokio::net::TcpStream;
 
 use super::instance::{ClockRequest, ClockState, Request};
 use super::node::Node;
-use crate::cluster::tasks::{JoinHandle, spawn};
+use crate::tasks::{JoinHandle, spawn};
 
 const READ_TIMEOUT: Duration = Duration::from_millis(250);
 
-pub(crate) struct Clock<'a>(pub(super) &'a mut Node);
+pub struct Clock<'a>(pub &'a mut Node);
 
 /// One of the skews whose errors a clock adds up.
 #[derive(Clone, Copy)]
-pub(crate) struct SkewSlot(usize);
+pub struct SkewSlot(usize);
 
 impl Clock<'_> {
     /// Adds a skew to the clock. Returns `None` if it already has `SKEWS_MAX`.
-    pub(crate) fn add(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
+    pub fn add(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
         let slot: Option<usize> = self.ask(ClockRequest::Add(skew.clone()))?;
         Ok(slot.map(SkewSlot))
     }
 
     /// Ends a skew. The others remain.
-    pub(crate) fn remove(mut self, slot: SkewSlot) -> Result<()> {
+    pub fn remove(mut self, slot: SkewSlot) -> Result<()> {
         self.ask(ClockRequest::Remove(slot.0))
     }
 
     /// Applies the skews to new Go and static processes. Returns why that failed.
-    pub(crate) fn patch(mut self) -> Result<Option<String>> {
+    pub fn patch(mut self) -> Result<Option<String>> {
         self.ask(ClockRequest::Patch)
     }
 
     /// Returns how often the server has read a time that this skew changed, or `None` if it must be asked for its time.
-    pub(crate) fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
+    pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.ask(ClockRequest::SkewedReads(slot.0))
     }
 
     /// Returns by how many microseconds the other active skews can have been ahead in the last `period`.
-    pub(crate) fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
+    pub fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
         let ClockState { slots, true_micros } = self.ask(ClockRequest::State)?;
         let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
         let others = slots.iter().enumerate().filter(|(index, _)| *index != slot.0);
@@ -55,7 +55,7 @@ impl Clock<'_> {
     }
 
     /// Asks the server for its time, in a background task.
-    pub(crate) fn read(mut self) -> Result<JoinHandle<Result<TimedReading>>> {
+    pub fn read(mut self) -> Result<JoinHandle<Result<TimedReading>>> {
         let start = Instant::now();
         let before = self.ask(ClockRequest::State)?;
         let machine = self.0.runner.machine();
@@ -67,7 +67,7 @@ impl Clock<'_> {
     }
 
     /// Returns the part of a reading that the other skews do not explain.
-    pub(crate) fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
+    pub fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
         let after: ClockState = self.ask(ClockRequest::State)?;
         let start = timed.before.true_micros;
         let period = start..=start + timed.took.as_micros() as u64 + 1;
@@ -87,7 +87,7 @@ impl Clock<'_> {
 }
 
 /// The error of a server's clock, with the skews that it had when it was asked.
-pub(crate) struct TimedReading {
+pub struct TimedReading {
     reading: Reading,
     before: ClockState,
     took: Duration,

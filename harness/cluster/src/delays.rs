@@ -8,11 +8,11 @@ use anyhow::Result;
 use super::Cluster;
 use super::hosts::{Agent, NodeCall};
 use super::sync_watch::SyncWatch;
-use crate::cluster::tasks::try_join_all;
+use crate::tasks::try_join_all;
 
 /// The longest delays of machines. `None`: not measured.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Delays {
+pub struct Delays {
     /// The slowest fsync on the disk of any node.
     pub(crate) sync: Option<Duration>,
     /// The longest time by which a host's answer to a heartbeat was late. Clients take the same way.
@@ -20,14 +20,14 @@ pub(crate) struct Delays {
 }
 
 /// A measurement in progress.
-pub(crate) enum DelayWatch {
+pub enum DelayWatch {
     Local(SyncWatch),
     Hosts(Vec<Agent>),
 }
 
 impl Cluster {
     /// Begins to measure delays. Nodes on this machine share the disk of the directory `run`.
-    pub(crate) async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
+    pub async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
         let agents = self.links.network.agents();
         if agents.is_empty() {
             return Ok(DelayWatch::Local(SyncWatch::start(run)));
@@ -41,7 +41,7 @@ impl Cluster {
 }
 
 impl DelayWatch {
-    pub(crate) async fn finish(self) -> Result<Delays> {
+    pub async fn finish(self) -> Result<Delays> {
         match self {
             DelayWatch::Local(watch) => Ok(Delays { sync: watch.finish().await?, link: None }),
             DelayWatch::Hosts(agents) => {

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use anyhow::Result;
+use plan::Plan;
+use plan::fault::{Breakpoint, CorruptionMode, FilePattern};
+use plan::seed::Seed;
+use plan::targets::NodeContext;
 use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
 use sandbox::process::ExitEvidence;
 
-use crate::cluster::instance::{DataLocation, ProcessOrder, Request};
-use crate::cluster::node::{Excuse, Node};
-use crate::plan::Plan;
-use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
-use crate::plan::seed::Seed;
-use crate::plan::targets::NodeContext;
+use crate::instance::{DataLocation, ProcessOrder, Request};
+use crate::node::{Excuse, Node};
 
 /// The data directory of one node.
 pub struct Disk<'a> {
@@ -35,30 +35,30 @@ impl Disk<'_> {
     }
 
     /// Returns the node's addresses and directories.
-    pub(crate) fn node(&self) -> &NodeContext {
+    pub fn node(&self) -> &NodeContext {
         &self.node.probe.node
     }
 
     /// Lets the node refuse to run without that being a crash, until its disk is erased.
-    pub(crate) fn allow_refusal(&mut self) {
+    pub fn allow_refusal(&mut self) {
         self.node.is_rolled_back = true;
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.
-    pub(crate) fn save_copy(&mut self) -> Result<Erased> {
+    pub fn save_copy(&mut self) -> Result<Erased> {
         self.node.runner.ask(Request::CopyDisk)
     }
 
     /// Replaces the data of a killed node with its copy, and returns how many files had changed.
     /// Until [`Disk::end_rollback`], the node may exit without that being a crash.
-    pub(crate) fn roll_back(&mut self) -> Result<u64> {
+    pub fn roll_back(&mut self) -> Result<u64> {
         let node = &mut *self.node;
         node.is_rolled_back = true;
         node.runner.ask(Request::RollBackDisk)
     }
 
     /// Returns how a node ended by itself on an old copy of its data. It can then be started again.
-    pub(crate) fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
+    pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
         let node = &mut *self.node;
         if let Some(exit) = node.ended()?
             && node.excuse(exit)? == Some(Excuse::BadDisk)
@@ -69,13 +69,13 @@ impl Disk<'_> {
     }
 
     /// Counts further exits of a node as crashes again.
-    pub(crate) fn end_rollback(&mut self) {
+    pub fn end_rollback(&mut self) {
         self.node.is_rolled_back = false;
     }
 
     /// Discards what a killed node had not synced, except for a part drawn from the run's seed. Also
     /// returns the limits of the simulation that bear on the result.
-    pub(crate) fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
+    pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, stream) =
             (Seed(self.plan.seed), format!("power/{fault}/{}", self.node.probe.node.name));
         let request =
@@ -84,30 +84,26 @@ impl Disk<'_> {
     }
 
     /// Leaves one of the systematic crash states on the disk of a killed node. *Requires* a recording.
-    pub(crate) fn restore_crash_state(
-        &mut self,
-        model: Model,
-        number: usize,
-    ) -> Result<RestoredState> {
+    pub fn restore_crash_state(&mut self, model: Model, number: usize) -> Result<RestoredState> {
         self.node.runner.ask(Request::RestoreCrashState(model, number))
     }
 
     /// Copies the data of a killed node before it is corrupted.
-    pub(crate) fn save_backup(&mut self) -> Result<()> {
+    pub fn save_backup(&mut self) -> Result<()> {
         self.node.runner.ask(Request::SaveBackup)
     }
 
     /// Restores that copy, unless it was restored before. Returns whether it did.
-    pub(crate) fn restore_backup(&mut self) -> Result<bool> {
+    pub fn restore_backup(&mut self) -> Result<bool> {
         self.node.runner.ask(Request::RestoreBackup)
     }
 
-    pub(crate) fn locate_data(&mut self) -> Result<DataLocation> {
+    pub fn locate_data(&mut self) -> Result<DataLocation> {
         self.node.runner.ask(Request::LocateData)
     }
 
     /// Notes that a node is ready, and settles its disk if that is new.
-    pub(crate) fn mark_ready(&mut self) -> Result<()> {
+    pub fn mark_ready(&mut self) -> Result<()> {
         let node = &mut *self.node;
         if std::mem::take(&mut node.has_new_disk) && node.settles_new_disks {
             node.runner.ask::<()>(Request::Settle)?;
@@ -120,19 +116,19 @@ impl Disk<'_> {
     /// `fault` determines the random numbers that decide which operations are affected. When this
     /// returns, earlier orders have no further effect, and `hits` includes all operations they
     /// affected.
-    pub(crate) fn set_faults(&mut self, fault: u64, orders: &Orders) -> Result<()> {
+    pub fn set_faults(&mut self, fault: u64, orders: &Orders) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
         self.node.runner.ask(Request::OrderDisk(Orders { seed, ..*orders }))
     }
 
     /// Sets whether the node stops at its point, so that its power can be cut there. Returns whether it will.
-    pub(crate) fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
+    pub fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
         self.node.runner.ask(Request::StopAtPoint(stops))
     }
 
     /// Withdraws the order to end at a point. Returns how the node ended, if it has reached the
     /// point.
-    pub(crate) async fn cancel_crash(
+    pub async fn cancel_crash(
         &mut self,
         fault: u64,
         cuts_power: bool,
@@ -145,7 +141,7 @@ impl Disk<'_> {
 
     /// Returns how many operations of a node's disk were affected by orders since the start of the
     /// run.
-    pub(crate) fn hits(&mut self) -> Result<Hits> {
+    pub fn hits(&mut self) -> Result<Hits> {
         self.node.hits()
     }
 
@@ -156,28 +152,23 @@ impl Disk<'_> {
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.
-    pub(crate) fn arm(
-        &mut self,
-        fault: u64,
-        breakpoint: Breakpoint,
-        cuts_power: bool,
-    ) -> Result<()> {
+    pub fn arm(&mut self, fault: u64, breakpoint: Breakpoint, cuts_power: bool) -> Result<()> {
         self.node.runner.ask(Request::Arm { fault, breakpoint, cuts_power })
     }
 
     /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
-    pub(crate) fn disarm(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
+    pub fn disarm(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
         self.node.runner.ask(Request::Disarm { fault, only_if_hit })
     }
 
     /// Waits for the end of a node that hit a breakpoint. Returns `None` if something else ended it first.
-    pub(crate) async fn exit_at_breakpoint(&mut self) -> Result<Option<ExitEvidence>> {
+    pub async fn exit_at_breakpoint(&mut self) -> Result<Option<ExitEvidence>> {
         self.node.end_at_point(ProcessOrder::Kill).await
     }
 
     /// Corrupts a file of a killed node, and describes the change. Until its disk is erased, the node may then exit
     /// without that being a crash. If it `is_kept`, the nemesis erases it after such an exit.
-    pub(crate) fn corrupt(
+    pub fn corrupt(
         &mut self,
         fault: u64,
         files: String,
@@ -193,7 +184,7 @@ impl Disk<'_> {
     }
 
     /// Notes where the server writes, before a disk fault.
-    pub(crate) fn survey_files(&mut self) -> Result<()> {
+    pub fn survey_files(&mut self) -> Result<()> {
         self.node.runner.ask(Request::SurveyFiles)
     }
 

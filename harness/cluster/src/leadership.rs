@@ -5,23 +5,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
+use plan::fault::Tag;
+use plan::targets::Capability;
 use tokio::time::{Instant, sleep};
 use workloads::Leadership;
 
 use super::Cluster;
-use crate::cluster::probe::Probe;
-use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::fault::Tag;
-use crate::plan::targets::Capability;
+use crate::probe::Probe;
+use crate::tasks::{JoinSet, join_all};
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
 const ANSWER: Duration = Duration::from_millis(100);
 
 /// What each node says of itself. Nodes that do not answer are absent.
-pub(crate) type Standings = BTreeMap<String, Leadership>;
+pub type Standings = BTreeMap<String, Leadership>;
 
 /// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
-pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
+pub async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
     let standings = ask_within(nodes.clone(), |_| ANSWER).await;
     if standings.len() > nodes.len() / 2 {
         standings
@@ -30,7 +30,7 @@ pub(crate) async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
     }
 }
 
-pub(crate) async fn ask_within(
+pub async fn ask_within(
     nodes: BTreeMap<String, Probe>,
     timeout: fn(&Probe) -> Duration,
 ) -> Standings {
@@ -42,11 +42,11 @@ pub(crate) async fn ask_within(
 
 /// Asks nodes in the background which of them leads.
 #[derive(Default)]
-pub(crate) struct LeaderQuery {
+pub struct LeaderQuery {
     task: JoinSet<(Standings, Instant)>,
-    pub(crate) has_been_answered: bool,
+    pub has_been_answered: bool,
     /// All nodes that claimed to lead in the last answer.
-    pub(crate) leaders: Vec<String>,
+    pub leaders: Vec<String>,
 }
 
 impl LeaderQuery {
@@ -55,11 +55,7 @@ impl LeaderQuery {
     const AGE_MAX: Duration = Duration::from_millis(500);
 
     /// Returns the leader among `nodes` if a query has just found one, and otherwise keeps asking.
-    pub(crate) fn poll(
-        &mut self,
-        cluster: &Cluster,
-        nodes: &[String],
-    ) -> Result<String, &'static str> {
+    pub fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Result<String, &'static str> {
         if let Some(Ok((standings, time))) = self.task.try_join_next() {
             self.has_been_answered = true;
             self.leaders = cluster.leaders(&standings, nodes);
@@ -112,7 +108,7 @@ async fn watch_role(probe: Probe, nodes: u32) {
 
 impl Cluster {
     /// Whether the journal learns of leader changes.
-    pub(crate) fn watches_leaders(&self) -> bool {
+    pub fn watches_leaders(&self) -> bool {
         // Blocked queries would count as evidence that a partition has reached clients.
         let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
         self.tested_nodes().count() > 1
@@ -121,7 +117,7 @@ impl Cluster {
     }
 
     /// Returns the nodes that claimed to lead when they last answered.
-    pub(crate) fn last_known_leaders(&self) -> impl Iterator<Item = &String> {
+    pub fn last_known_leaders(&self) -> impl Iterator<Item = &String> {
         self.nodes
             .iter()
             .filter(|(name, node)| node.probe.journal.leads(name))
@@ -129,7 +125,7 @@ impl Cluster {
     }
 
     /// Records leader changes until the result is dropped.
-    pub(crate) fn watch_leaders(&self) -> JoinSet<()> {
+    pub fn watch_leaders(&self) -> JoinSet<()> {
         let (mut tasks, nodes) = (JoinSet::default(), self.tested_nodes().count() as u32);
         if self.watches_leaders() {
             self.tested_nodes()
@@ -154,7 +150,7 @@ impl Cluster {
     }
 
     /// Writes into the directory of each node of its target that `name` is the primary, for their next start.
-    pub(crate) fn appoint(&mut self, name: &str) -> Result<()> {
+    pub fn appoint(&mut self, name: &str) -> Result<()> {
         let address = self.links.network.ip(name).to_string();
         let primary = self.node(name)?.probe.node.clone();
         self.nodes

@@ -4,33 +4,33 @@
 //! [`Cluster`] starts nodes, and injects and heals faults. The nemesis decides when and on which
 //! nodes. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
 
-pub(crate) mod catch_up;
-pub(crate) mod clocks;
-pub(crate) mod delays;
+pub mod catch_up;
+pub mod clocks;
+pub mod delays;
 mod disks;
 pub mod hosts;
-pub(crate) mod http;
+pub mod http;
 mod instance;
-pub(crate) mod leadership;
+pub mod leadership;
 mod life_cycle;
 mod links;
 mod machine;
 mod maintenance;
-pub(crate) mod marks;
-pub(crate) mod members;
+pub mod marks;
+pub mod members;
 pub mod network;
 pub mod network_mode;
 mod node;
-pub(crate) mod off_disk;
-pub(crate) mod probe;
-pub(crate) mod quiescence;
+pub mod off_disk;
+pub mod probe;
+pub mod quiescence;
 pub(crate) mod restarts;
-pub(crate) mod space;
-pub(crate) mod stall_watch;
+pub mod space;
+pub mod stall_watch;
 mod startup;
-pub(crate) mod starvation;
+pub mod starvation;
 mod sync_watch;
-pub(crate) mod tasks;
+pub mod tasks;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -38,29 +38,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+pub use disks::Disk;
 use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
+pub use instance::DataLocation;
+pub use links::{HeldPackets, Links};
+pub use maintenance::FirstSteps;
+pub use node::has_fatal_signal;
+use node::{Node, Stopping};
+use plan::Plan;
+use plan::suite::Timeouts;
+use plan::targets::{NodeGroup, ResolvedTarget};
 use results::events::EventKind;
 use sandbox::process::{ExitEvidence, StateEvidence};
 use workloads::antithesis::Assertions;
 
-use crate::cluster::instance::{ProcessOrder, Request};
-pub(crate) use crate::cluster::network::Carriage;
-pub use crate::cluster::network::Dropped;
-use crate::cluster::probe::Probe;
-use crate::cluster::starvation::Counts;
-use crate::cluster::tasks::join_all;
-use crate::plan::Plan;
-use crate::plan::suite::Timeouts;
-use crate::plan::targets::NodeGroup;
-use crate::plan::targets::ResolvedTarget;
-pub use disks::Disk;
-pub(crate) use instance::DataLocation;
-pub(crate) use links::HeldPackets;
-pub use links::Links;
-pub(crate) use maintenance::FirstSteps;
-pub(crate) use node::has_fatal_signal;
-use node::{Node, Stopping};
+use crate::instance::{ProcessOrder, Request};
+pub use crate::network::{Carriage, Dropped};
+use crate::probe::Probe;
+use crate::starvation::Counts;
+use crate::tasks::join_all;
 
 /// How long a node may take to answer a new client.
 const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
@@ -73,19 +70,19 @@ pub struct Cluster {
     links: Links,
     /// All nodes, also those that get no faults.
     nodes: BTreeMap<String, Node>,
-    pub(crate) plan: Arc<Plan>,
+    pub plan: Arc<Plan>,
     /// The groups that get faults.
-    pub(crate) groups: Arc<[NodeGroup]>,
+    pub groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
-    pub(crate) target: Arc<ResolvedTarget>,
+    pub target: Arc<ResolvedTarget>,
     /// The addresses and names of all nodes, as lines of `/etc/hosts`.
-    pub(crate) hosts_file: String,
-    pub(crate) timeouts: Timeouts,
+    pub hosts_file: String,
+    pub timeouts: Timeouts,
     /// Whether nodes record events and request traces, if their target can.
     records_events: bool,
     /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
-    pub(crate) watched_disks: BTreeSet<String>,
-    pub(crate) space: space::SpaceWatch,
+    pub watched_disks: BTreeSet<String>,
+    pub space: space::SpaceWatch,
 }
 
 /// A node that ended by itself.
@@ -117,7 +114,7 @@ impl Cluster {
     }
 
     /// Returns how each member is asked whether it serves clients.
-    pub(crate) fn probes(&self) -> BTreeMap<String, Probe> {
+    pub fn probes(&self) -> BTreeMap<String, Probe> {
         let members = self.tested_nodes().filter(|(name, _)| !self.is_spare(name));
         members.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
@@ -132,35 +129,35 @@ impl Cluster {
         Ok(Disk { plan: self.plan.clone(), node: self.node(name)? })
     }
 
-    pub(crate) fn clock(&mut self, name: &str) -> Result<clocks::Clock<'_>> {
+    pub fn clock(&mut self, name: &str) -> Result<clocks::Clock<'_>> {
         self.node(name).map(clocks::Clock)
     }
 
-    pub(crate) fn members(&mut self) -> members::Members<'_> {
+    pub fn members(&mut self) -> members::Members<'_> {
         members::Members(self)
     }
 
     /// Returns the nodes that get faults.
-    pub(crate) fn tested_nodes(&self) -> impl Iterator<Item = (&String, &Node)> {
+    pub fn tested_nodes(&self) -> impl Iterator<Item = (&String, &Node)> {
         self.nodes.iter().filter(|(_, node)| node.receives_faults())
     }
 
-    pub(crate) fn nodes(&self) -> &BTreeMap<String, Node> {
+    pub fn nodes(&self) -> &BTreeMap<String, Node> {
         &self.nodes
     }
 
     /// Returns whether a node is no member, and does not run.
-    pub(crate) fn is_spare(&self, name: &str) -> bool {
+    pub fn is_spare(&self, name: &str) -> bool {
         self.nodes
             .get(name)
             .is_some_and(|node| matches!(node.state, members::MemberState::Spare(_)))
     }
 
-    pub(crate) fn node(&mut self, name: &str) -> Result<&mut Node> {
+    pub fn node(&mut self, name: &str) -> Result<&mut Node> {
         self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
-    pub(crate) fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
+    pub fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
         match &mut self.node(name)?.runner {
             node::Runner::Local(instance) => Ok(instance),
             node::Runner::Remote(_) => anyhow::bail!("node {name} runs on another host"),
@@ -178,7 +175,7 @@ impl Cluster {
     }
 
     /// Kills nodes as [`Cluster::kill`] does, and interrupts their fsyncs.
-    pub(crate) async fn power_off(
+    pub async fn power_off(
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
@@ -243,18 +240,18 @@ impl Cluster {
     }
 
     /// Returns how long each running node has waited for a processor since it was started.
-    pub(crate) fn waits(&self) -> Counts {
+    pub fn waits(&self) -> Counts {
         let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
         self.tested_nodes().filter_map(waited).collect()
     }
 
     /// Returns the agents of the nodes on other machines.
-    pub(crate) fn agents(&self) -> Vec<hosts::Agent> {
+    pub fn agents(&self) -> Vec<hosts::Agent> {
         self.links.network.agents()
     }
 
     /// Returns a future that ends with the cause when a host is lost, and never otherwise.
-    pub(crate) fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
+    pub fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
         let losses = self.agents().into_iter().map(hosts::Agent::lost);
         let mut losses: FuturesUnordered<_> = losses.collect();
         async move {
@@ -269,7 +266,7 @@ impl Cluster {
     }
 
     /// Returns the assertions so far of the nodes on this machine. A host may be lost, and not answer.
-    pub(crate) fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
+    pub fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
         let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
         let reported = local.filter_map(|(name, node)| {
             let assertions: Assertions = node.runner.ask(Request::Assertions).ok()?;
@@ -279,7 +276,7 @@ impl Cluster {
     }
 
     /// Stops the cluster, and returns the assertions of each node that has reported any.
-    pub(crate) async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
+    pub async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
         self.check_space(true)?;
         let mut assertions = BTreeMap::new();
         // A workload must not see the nodes go down, nor judge its own interruption.
@@ -315,3 +312,7 @@ impl Drop for Cluster {
         self.nodes.values_mut().for_each(|node| node.runner.abandon());
     }
 }
+
+// Fills the registry, so that tests can parse suites.
+#[cfg(test)]
+use harness as _;

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use anyhow::{Context, Result, bail};
+use plan::fault::{Act, Impaired};
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
+use plan::suite::Suite;
 use sandbox::network::nftables::Firewall;
 
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
 use super::network::{Carriage, Dropped, Network};
-use crate::plan::fault::{Act, Impaired};
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
-use crate::plan::suite::Suite;
 
 /// The number under which fenced nodes are partitioned. No fault has it.
 const FENCE: u64 = u64::MAX;
@@ -22,7 +22,7 @@ const READ_ISOLATION: u64 = u64::MAX - 1;
 
 /// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
 pub struct Links {
-    pub(crate) network: Network,
+    pub network: Network,
     faults: NetworkFaults,
     /// The packet filters in the nodes' namespaces, created when a port is first blocked.
     firewalls: BTreeMap<String, Firewall>,
@@ -30,9 +30,9 @@ pub struct Links {
 
 /// Running totals of held packets.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct HeldPackets {
-    pub(crate) queued: u64,
-    pub(crate) dropped: u64,
+pub struct HeldPackets {
+    pub queued: u64,
+    pub dropped: u64,
 }
 
 impl Links {
@@ -56,7 +56,7 @@ impl Links {
     }
 
     /// Holds the packets of `links` until the fault heals. Relays hold data during any partition.
-    pub(crate) fn hold(&mut self, fault: u64, links: &Grudge) -> Result<()> {
+    pub fn hold(&mut self, fault: u64, links: &Grudge) -> Result<()> {
         if !matches!(self.network, Network::Namespaces(_)) {
             return self.partition(fault, links);
         }
@@ -82,7 +82,7 @@ impl Links {
     }
 
     /// Drops the packets of one port on `links`, until [`Links::unblock_port`].
-    pub(crate) fn block_port(&mut self, fault: u64, links: &Grudge, port: u16) -> Result<()> {
+    pub fn block_port(&mut self, fault: u64, links: &Grudge, port: u16) -> Result<()> {
         for node in links.nodes() {
             let senders = links.pairs().filter(|(_, to)| *to == node);
             let peers: Vec<_> = senders.map(|(from, _)| self.ipv4(from)).collect();
@@ -100,7 +100,7 @@ impl Links {
     }
 
     /// Opens the port that `fault` blocks on `links`, and returns the packets that it has dropped.
-    pub(crate) fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<Dropped> {
+    pub fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<Dropped> {
         let mut dropped = Dropped::new();
         for to in links.nodes() {
             let counts = match &self.network {
@@ -141,7 +141,7 @@ impl Links {
 
     /// Partitions exactly the `fenced` nodes from `all` others. Their clients still reach them, and the fences
     /// among further nodes remain.
-    pub(crate) fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
+    pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
         for (from, to) in self.faults.cuts.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
             if !all.iter().any(|it| it == from) {
@@ -152,7 +152,7 @@ impl Links {
     }
 
     /// Partitions each of `nodes` from all others of them. Without any, this ends that partition.
-    pub(crate) fn isolate_for_reads(&mut self, nodes: &[String]) -> Result<()> {
+    pub fn isolate_for_reads(&mut self, nodes: &[String]) -> Result<()> {
         if nodes.is_empty() {
             return self.heal_partition(READ_ISOLATION);
         }
@@ -160,12 +160,12 @@ impl Links {
     }
 
     /// Whether packets pass between two nodes in both directions.
-    pub(crate) fn connects(&self, one: &str, other: &str) -> bool {
+    pub fn connects(&self, one: &str, other: &str) -> bool {
         self.faults.connects(one, other, None)
     }
 
     /// Whether packets would pass between two nodes if neither was fenced.
-    pub(crate) fn would_connect(&self, one: &str, other: &str) -> bool {
+    pub fn would_connect(&self, one: &str, other: &str) -> bool {
         self.faults.connects(one, other, Some(FENCE))
     }
 
@@ -175,11 +175,11 @@ impl Links {
     }
 
     /// Returns what impaired links have carried since the start.
-    pub(crate) fn carried(&self) -> Carriage {
+    pub fn carried(&self) -> Carriage {
         self.network.carried()
     }
 
-    pub(crate) fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
+    pub fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
         let mut total = HeldPackets::default();
         if !matches!(self.network, Network::Namespaces(_)) {
             let held = self.dropped()?.into_iter().filter(|((from, to), _)| links.cuts(from, to));
@@ -193,7 +193,7 @@ impl Links {
     }
 
     /// Refuses a fault that this network cannot produce.
-    pub(crate) fn check_support(&self, act: &Act) -> Result<()> {
+    pub fn check_support(&self, act: &Act) -> Result<()> {
         match self.network {
             Network::Relays(_) => super::network::check_on_relays(act, "the fault"),
             _ => Ok(()),

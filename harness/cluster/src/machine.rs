@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Result;
+use plan::targets::Shell;
 use sandbox::clock::Reading;
 use sandbox::process::command;
 use workloads::BoxFuture;
 
-use crate::cluster::clocks;
-use crate::cluster::hosts::{Agent, NodeCall};
-use crate::plan::targets::Shell;
+use crate::clocks;
+use crate::hosts::{Agent, NodeCall};
 
 /// The machine on which a node runs.
 #[derive(Clone, Debug)]

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::node::{Node, PANICKED};
-use crate::cluster::tasks::join_all;
+use crate::tasks::join_all;
 
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
 /// answer.
@@ -20,7 +20,7 @@ const ASK_AGAIN: Duration = Duration::from_millis(5);
 
 /// Response of a node to the disk it was started on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum FirstSteps {
+pub enum FirstSteps {
     /// The node answers clients.
     Runs,
     /// The node exited by itself. Contains the end of its log.
@@ -32,7 +32,7 @@ pub(crate) enum FirstSteps {
 impl Cluster {
     /// Stops nodes with their stop signal, all at the same time. Returns how each ended, and `None` for nodes
     /// that were not running.
-    pub(crate) async fn stop_in_order(
+    pub async fn stop_in_order(
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
@@ -43,7 +43,7 @@ impl Cluster {
     }
 
     /// Sets the nodes whose next exit `fault` excuses.
-    pub(crate) fn allow_exit(&mut self, fault: u64, names: &[String]) {
+    pub fn allow_exit(&mut self, fault: u64, names: &[String]) {
         for (name, node) in &mut self.nodes {
             node.may_exit_by.remove(&fault);
             node.may_exit_by.extend(names.contains(name).then_some(fault));
@@ -51,7 +51,7 @@ impl Cluster {
     }
 
     /// Waits until each of these nodes answers or does not run. Returns one that does neither in time.
-    pub(crate) async fn wait_for_starts(&mut self, names: &[String]) -> Result<Option<String>> {
+    pub async fn wait_for_starts(&mut self, names: &[String]) -> Result<Option<String>> {
         let deadline = Instant::now() + START_DEADLINE;
         for name in names {
             let node = self.node(name)?;
@@ -66,7 +66,7 @@ impl Cluster {
     }
 
     /// Gives each of two stopped nodes the data directory of the other.
-    pub(crate) fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
+    pub fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
         for name in [one, other] {
             assert!(
                 !self.node(name)?.is_running(),
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// Starts stopped nodes, and waits until each has accepted or refused its disk.
-    pub(crate) async fn start_and_watch(
+    pub async fn start_and_watch(
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, FirstSteps>> {

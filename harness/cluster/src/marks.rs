@@ -10,6 +10,8 @@ use std::time::Duration;
 use anyhow::Result;
 use itertools::Itertools as _;
 use logs::Search;
+use plan::suite::Suite;
+use plan::targets::MarkSource;
 use regex_lite::Regex;
 use results::RunDirectory;
 use results::marks::{Hits, Marks};
@@ -17,25 +19,23 @@ use sandbox::home::LOG;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::cluster::Cluster;
-use crate::cluster::http::get;
-use crate::cluster::tasks::JoinSet;
-use crate::plan::suite::Suite;
-use crate::plan::targets::MarkSource;
+use crate::Cluster;
+use crate::http::get;
+use crate::tasks::JoinSet;
 
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
-pub(crate) const VARIABLE: &str = "SCHISM_MARKS";
+pub const VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
 const SCRAPE_EVERY: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the environment in which a node of the bundled store records marks in its directory `home`.
-pub(crate) fn environment(home: &Path) -> BTreeMap<String, String> {
+pub fn environment(home: &Path) -> BTreeMap<String, String> {
     BTreeMap::from([(VARIABLE.to_owned(), home.join(FILE).display().to_string())])
 }
 
 /// Scrapes the metrics of all nodes in the background.
-pub(crate) struct Scrapers {
+pub struct Scrapers {
     tasks: JoinSet<Vec<Counter>>,
     /// Ends the tasks when it is dropped.
     running: watch::Sender<()>,
@@ -43,7 +43,7 @@ pub(crate) struct Scrapers {
 
 impl Scrapers {
     /// Starts a task for each node, if marks depend on metrics.
-    pub(crate) fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
+    pub fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
         let signs = suite.cluster.target().info.marks.clone();
         let names = signs.values().filter_map(|sign| match sign {
             MarkSource::Metric(name) => Some(name),
@@ -60,7 +60,7 @@ impl Scrapers {
     }
 
     /// Scrapes a last time, and returns the counters of all nodes.
-    pub(crate) async fn finish(self) -> Vec<Counter> {
+    pub async fn finish(self) -> Vec<Counter> {
         drop(self.running);
         self.tasks.join_all().await.concat()
     }
@@ -87,7 +87,7 @@ async fn scrape(
 
 /// A counter of one node, followed through its restarts.
 #[derive(Clone)]
-pub(crate) struct Counter {
+pub struct Counter {
     name: String,
     last: u64,
     total: u64,
@@ -111,7 +111,7 @@ impl Counter {
 }
 
 /// Returns all marks of the servers, reached or not. *Requires* that the nodes have stopped.
-pub(crate) fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
+pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
     let target = suite.cluster.target();
     let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();

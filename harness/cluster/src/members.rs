@@ -9,25 +9,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use plan::configuration::Configuration;
+use plan::fault::Membership;
+use plan::targets::NodeGroup;
+use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit};
+use plan::targets::membership::View;
 use sandbox::process::ExitEvidence;
 
 use super::Cluster;
 use super::maintenance::is_refusal;
 use super::node::Node;
-use crate::cluster::probe::Probe;
-use crate::cluster::tasks::join_all;
-use crate::plan::configuration::Configuration;
-use crate::plan::fault::Membership;
-use crate::plan::targets::NodeGroup;
-use crate::plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit};
-use crate::plan::targets::membership::View;
+use crate::probe::Probe;
+use crate::tasks::join_all;
 
 /// How long a node may take for one answer.
 const ANSWER: Duration = Duration::from_millis(500);
 
 /// What a node is to its cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum MemberState {
+pub enum MemberState {
     /// It is a member, or will be one after the first start.
     #[default]
     Member,
@@ -40,36 +40,36 @@ pub(crate) enum MemberState {
 }
 
 /// All nodes by name, spare ones included.
-pub(crate) type Nodes = BTreeMap<String, Probe>;
+pub type Nodes = BTreeMap<String, Probe>;
 
 /// What the members report of their cluster at one time.
 #[derive(Clone, Debug)]
-pub(crate) struct Survey {
+pub struct Survey {
     /// The view with the highest epoch.
-    pub(crate) latest: View,
+    pub latest: View,
     /// The view of each node, or why it gave none.
-    pub(crate) views: BTreeMap<String, Result<View, String>>,
+    pub views: BTreeMap<String, Result<View, String>>,
 }
 
 /// Tracks which nodes of a cluster are members, and starts and stops those that join and leave.
-pub(crate) struct Members<'a>(pub(super) &'a mut Cluster);
+pub struct Members<'a>(pub(super) &'a mut Cluster);
 
 impl Members<'_> {
     /// Returns the nodes in the group of `subject`, spare ones included.
-    pub(crate) fn peers_of(&self, subject: &str) -> Nodes {
+    pub fn peers_of(&self, subject: &str) -> Nodes {
         let peers =
             self.0.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
         peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
     /// Returns the configuration that the members have now, or will have after their next start.
-    pub(crate) fn configuration(&self) -> Result<Configuration> {
+    pub fn configuration(&self) -> Result<Configuration> {
         let (_, member) = self.0.probes().pop_first().context("the cluster has no members")?;
         self.0.target.require_keyspaces()?.configuration(&member.node)
     }
 
     /// Changes the configuration file of a node, if its target has keyspaces.
-    pub(crate) fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
+    pub fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
         let target = self.0.target.clone();
         let Some(api) = target.keyspaces() else { return Ok(()) };
         let node = self.0.node(name)?;
@@ -77,11 +77,7 @@ impl Members<'_> {
     }
 
     /// Returns the members and spare nodes of `group`. `held` are the nodes that faults hold.
-    pub(crate) fn snapshot(
-        &mut self,
-        group: &NodeGroup,
-        held: BTreeSet<String>,
-    ) -> Result<Membership> {
+    pub fn snapshot(&mut self, group: &NodeGroup, held: BTreeSet<String>) -> Result<Membership> {
         let (sites, target) = (self.0.plan.suite.sites(), self.0.target.clone());
         let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
         let mut now = Membership {
@@ -112,7 +108,7 @@ impl Members<'_> {
     }
 
     /// Returns what a node is to its cluster.
-    pub(crate) fn state(&mut self, name: &str) -> Result<MemberState> {
+    pub fn state(&mut self, name: &str) -> Result<MemberState> {
         let node = self.0.node(name)?;
         node.update_state()?;
         Ok(node.state.clone())
@@ -120,7 +116,7 @@ impl Members<'_> {
 
     /// Starts a spare node with an empty directory, so that it asks the members to let it join. With
     /// `replaces`, it takes the place of that member, which is lost.
-    pub(crate) async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
+    pub async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
         self.0.disk(name)?.erase()?;
         self.edit_config(name, ConfigEdit::Join { replaces })?;
         self.join_again(name).await
@@ -128,7 +124,7 @@ impl Members<'_> {
 
     /// Starts a node again that was refused while it joined. It keeps its directory, because the
     /// members may have let it join before one of them refused it.
-    pub(crate) async fn join_again(&mut self, name: &str) -> Result<()> {
+    pub async fn join_again(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         node.state = MemberState::Joining(None);
         node.start().await
@@ -136,7 +132,7 @@ impl Members<'_> {
 
     /// Makes spare nodes of those that were refused, and are not in `view`. The error names a node that is not in it,
     /// but still runs.
-    pub(crate) fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
+    pub fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
         for (name, node) in self
             .0
             .nodes
@@ -157,13 +153,13 @@ impl Members<'_> {
 
     /// Notes that a member was asked to leave, or is to be taken out. It ends by itself when it is no
     /// member any more.
-    pub(crate) fn let_leave(&mut self, name: &str) -> Result<()> {
+    pub fn let_leave(&mut self, name: &str) -> Result<()> {
         self.0.node(name)?.state = MemberState::Leaving;
         Ok(())
     }
 
     /// Notes that a member that was asked to leave stays.
-    pub(crate) fn let_stay(&mut self, name: &str) -> Result<()> {
+    pub fn let_stay(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         if node.state == MemberState::Leaving {
             node.state = MemberState::Member;
@@ -172,7 +168,7 @@ impl Members<'_> {
     }
 
     /// Kills a former member, unless it must exit by itself.
-    pub(crate) async fn retire(&mut self, name: &str) -> Result<()> {
+    pub async fn retire(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         if !node.probe.membership().exits_when_removed()
             && let Some(exit) = node.kill().await?
@@ -183,16 +179,13 @@ impl Members<'_> {
     }
 
     /// Kills a member and deletes its data for good. Returns `None` if it had ended by itself.
-    pub(crate) async fn lose(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
+    pub async fn lose(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
         Ok(self.lose_all(&[name.to_owned()]).await?.remove(name))
     }
 
     /// Kills members, all before waiting for any of them, and deletes their data for good. Returns how
     /// each ended, without those that had ended by themselves.
-    pub(crate) async fn lose_all(
-        &mut self,
-        names: &[String],
-    ) -> Result<BTreeMap<String, ExitEvidence>> {
+    pub async fn lose_all(&mut self, names: &[String]) -> Result<BTreeMap<String, ExitEvidence>> {
         let killed = self.0.kill(names).await?.into_iter();
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
         for name in exits.keys() {
@@ -203,7 +196,7 @@ impl Members<'_> {
     }
 
     /// Notes the members after a change. *Requires* that all of them have this view or a later one.
-    pub(crate) fn record_members(&mut self, view: &View) -> Result<()> {
+    pub fn record_members(&mut self, view: &View) -> Result<()> {
         for name in view.members.keys() {
             let node = self.0.node(name)?;
             if node.state == MemberState::Joining(None) {
@@ -244,13 +237,13 @@ impl Node {
 }
 
 /// Asks all `nodes` for their views. Returns an error if none answers.
-pub(crate) async fn survey(nodes: &Nodes) -> Result<Survey> {
+pub async fn survey(nodes: &Nodes) -> Result<Survey> {
     survey_during(nodes, None).await
 }
 
 /// Asks all `nodes` for their views while `subject` joins or leaves. Without epochs the most common view counts,
 /// except that of `subject`, which may be a cluster of its own.
-pub(crate) async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Result<Survey> {
+pub async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Result<Survey> {
     let asked = nodes.iter().map(async |(name, node)| {
         let view = node.view(ANSWER).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
@@ -281,7 +274,7 @@ pub(crate) async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Resul
 
 impl Survey {
     /// Whether all other nodes that have answered believe `member` to be down, and at least one does.
-    pub(crate) fn is_down(&self, member: &str) -> bool {
+    pub fn is_down(&self, member: &str) -> bool {
         let others = self.views.iter().filter(|(name, _)| *name != member);
         let mut entries =
             others.filter_map(|(_, view)| view.as_ref().ok()?.members.get(member)).peekable();
@@ -289,7 +282,7 @@ impl Survey {
     }
 
     /// Returns why the last change is not complete on all members, if so.
-    pub(crate) fn check_settled(&self) -> Result<(), String> {
+    pub fn check_settled(&self) -> Result<(), String> {
         let View { epoch, members, phase, .. } = &self.latest;
         if let Some(phase) = phase {
             return Err(format!("a membership change is in progress (phase `{phase}`)"));

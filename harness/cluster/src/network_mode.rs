@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
+use plan::suite::Host;
 use sandbox::network::ON_RELAYS;
 use sandbox::{doctor, isolation};
 
-use crate::cluster::hosts;
-use crate::plan::suite::Host;
+use crate::hosts;
 
 /// How nodes are isolated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -41,7 +41,7 @@ impl EnteredNetwork {
     /// use. The harness stays outside any namespace, because it needs the machine's network.
     ///
     /// *Requires*: a single-threaded process.
-    pub(crate) fn on_hosts(
+    pub fn on_hosts(
         hosts: &BTreeMap<String, Host>,
         waiting: impl Fn(&Host),
     ) -> Result<EnteredNetwork> {
@@ -72,7 +72,7 @@ impl NetworkMode {
 
     /// Returns the option for the command line that repeats a run, or an empty string if none is
     /// needed.
-    pub(crate) fn words(self) -> &'static str {
+    pub fn words(self) -> &'static str {
         match self {
             NetworkMode::Auto => "",
             NetworkMode::Namespaces => " --network-mode namespaces",

@@ -9,7 +9,7 @@ const REMEDY: &str =
 
 /// Describes a node that has read back a file outside its disk only after its fault had ended. A node without a health
 /// check counts as ready before it has loaded its data, and others load it on demand.
-pub(crate) fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
+pub fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
         if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
             return Ok(Some(describe_recovery(cluster, &node, &file)));
@@ -18,7 +18,7 @@ pub(crate) fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>
     Ok(None)
 }
 
-pub(crate) fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
+pub fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
     let remedy = remedy(cluster, node, Some(file));
     format!(
         "{node} recovered from {file}, which disk faults do not reach; {remedy}. \
@@ -26,7 +26,7 @@ pub(crate) fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -
     )
 }
 
-pub(crate) fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
+pub fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
     let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
     specific.unwrap_or_else(|| REMEDY.to_owned())
 }

@@ -1,23 +1,26 @@
 //! Queries the state of one node through its target, also from background tasks.
 
+use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use plan::suite::{Places, Timeouts};
+use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use plan::targets::{Leader, NodeContext, NodeGroup, ReplicaState, ResolvedTarget, Status, Target};
 use results::events::Journal;
 use workloads::{BoxFuture, Leadership};
 
-use crate::cluster::life_cycle::AfterStart;
-use crate::plan::targets::NodeContext;
-use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
-use crate::plan::targets::{Leader, ReplicaState, ResolvedTarget, Status};
+use crate::life_cycle::AfterStart;
+use crate::machine::Machine;
 
 /// A node and its target.
 #[derive(Clone)]
-pub(crate) struct Probe {
-    pub(crate) target: Arc<ResolvedTarget>,
-    pub(crate) node: Arc<NodeContext>,
+pub struct Probe {
+    pub target: Arc<ResolvedTarget>,
+    pub node: Arc<NodeContext>,
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
     pub(super) is_stopping: Arc<AtomicBool>,
@@ -28,7 +31,7 @@ pub(crate) struct Probe {
 
 impl Probe {
     /// Returns an error unless the node serves clients.
-    pub(crate) async fn answers(&self, timeout: Duration) -> Result<()> {
+    pub async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
         self.passes_ready_check(timeout).await
     }
@@ -37,7 +40,7 @@ impl Probe {
         self.bounded(timeout, self.target.ready(&self.node, timeout)).await
     }
 
-    pub(crate) async fn status(&self, timeout: Duration) -> Result<Status> {
+    pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
@@ -46,7 +49,7 @@ impl Probe {
         self.bounded(timeout, replicas.status(&self.node, timeout)).await
     }
 
-    pub(crate) async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
+    pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
             return self.passes_ready_check(timeout).await.map(|()| ReplicaState::default());
@@ -58,14 +61,14 @@ impl Probe {
         self.target.leader().with_context(|| format!("{} has no leader", self.target.info.name))
     }
 
-    pub(crate) async fn role(&self, timeout: Duration) -> Result<Leadership> {
+    pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let asked = std::time::Instant::now();
         let standing = self.bounded(timeout, self.leader()?.role(&self.node, timeout)).await?;
         self.journal.record_role(&self.node.name, asked, standing.leads);
         Ok(standing)
     }
 
-    pub(crate) async fn promote(&self, timeout: Duration) -> Result<()> {
+    pub async fn promote(&self, timeout: Duration) -> Result<()> {
         self.bounded(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
 
@@ -82,18 +85,14 @@ impl Probe {
         Ok(view)
     }
 
-    pub(crate) async fn request(
-        &self,
-        change: &Change,
-        timeout: Duration,
-    ) -> Result<(), ChangeError> {
+    pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
         let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
         let result = self.bounded(timeout, Box::pin(call)).await;
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
     /// Returns an error with the reason unless the node has recovered and reaches all `others`.
-    pub(crate) async fn check_health(&self, others: usize, timeout: Duration) -> Result<()> {
+    pub async fn check_health(&self, others: usize, timeout: Duration) -> Result<()> {
         let Status { catching_up, peers, degraded, .. } = self.status(timeout).await?;
         let peers = peers.unwrap_or(others);
         ensure!(peers == others, "it is connected to {peers} of {others} nodes");
@@ -105,7 +104,7 @@ impl Probe {
     }
 
     /// Returns the timeout of a request of the harness itself.
-    pub(crate) fn request_timeout(&self) -> Duration {
+    pub fn request_timeout(&self) -> Duration {
         self.node.timeouts.connect.unwrap_or(Duration::from_secs(1))
     }
 
@@ -119,50 +118,36 @@ impl Probe {
     }
 }
 
-#[cfg(test)]
-mod fakes {
-    use std::net::SocketAddr;
-    use std::path::PathBuf;
-
-    use super::*;
-    use crate::cluster::machine::Machine;
-    use crate::plan::suite::{Places, Timeouts};
-    use crate::plan::targets::NodeGroup;
-
-    impl Probe {
-        /// Returns the probe of a local node of which only the address is known.
-        pub(crate) fn at(
-            target: Arc<dyn crate::plan::targets::Target>,
-            address: SocketAddr,
-        ) -> Probe {
-            let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
-            let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
-            let (name, nodes) = (address.to_string(), Vec::new());
-            let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
-            let groups = [NodeGroup::new("", std::slice::from_ref(&name))].into();
-            let node = NodeContext {
-                name,
-                address,
-                home,
-                data,
-                nodes,
-                support_nodes: Vec::new(),
-                program: None,
-                local_home,
-                schism,
-                groups,
-                datacentres: Places::new(),
-                timeouts,
-                machine,
-            };
-            Probe {
-                target,
-                node: Arc::new(node),
-                journal: Journal::default(),
-                is_stopping: Arc::default(),
-                after_start: AfterStart::default(),
-                health_timeout: Duration::ZERO,
-            }
+impl Probe {
+    /// For tests: returns the probe of a local node of which only the address is known.
+    pub fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
+        let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
+        let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
+        let (name, nodes) = (address.to_string(), Vec::new());
+        let (timeouts, machine) = (Timeouts::default(), Arc::new(Machine::Local));
+        let groups = [NodeGroup::new("", std::slice::from_ref(&name))].into();
+        let node = NodeContext {
+            name,
+            address,
+            home,
+            data,
+            nodes,
+            support_nodes: Vec::new(),
+            program: None,
+            local_home,
+            schism,
+            groups,
+            datacentres: Places::new(),
+            timeouts,
+            machine,
+        };
+        Probe {
+            target,
+            node: Arc::new(node),
+            journal: Journal::default(),
+            is_stopping: Arc::default(),
+            after_start: AfterStart::default(),
+            health_timeout: Duration::ZERO,
         }
     }
 }

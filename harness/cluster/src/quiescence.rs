@@ -9,10 +9,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use plan::targets::ReplicaState;
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::probe::Probe;
-use crate::plan::targets::ReplicaState;
+use crate::probe::Probe;
 
 /// The state of one node, or why it did not answer.
 pub(crate) type Answer = Result<ReplicaState, String>;
@@ -41,7 +41,7 @@ pub(crate) fn unrest(answers: &BTreeMap<String, Answer>) -> Option<String> {
 /// Waits until the cluster has been at rest for `settle`, for at most `patience` plus `settle`.
 ///
 /// Returns how long that took, or after a timeout why the cluster was not at rest.
-pub(crate) async fn quiesce(
+pub async fn quiesce(
     nodes: &BTreeMap<String, Probe>,
     patience: Duration,
     settle: Duration,
@@ -71,7 +71,7 @@ pub(crate) async fn quiesce(
 }
 
 /// Returns an error unless the replicas of each dependency are equal. [`quiesce`] does not compare those.
-pub(crate) async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
+pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, Answer>>::new();
     for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {
         let answer = ask(node).await;
@@ -87,8 +87,9 @@ async fn ask(node: &Probe) -> Answer {
 
 #[cfg(test)]
 mod tests {
+    use bundled::control::BackgroundWork;
+
     use super::*;
-    use crate::targets::bundled::control::BackgroundWork;
 
     fn answer(
         [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],

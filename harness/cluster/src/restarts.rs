@@ -26,15 +26,15 @@ pub(super) struct PendingRestart {
 }
 
 /// The result of a shutdown.
-pub(crate) struct Shutdown {
-    pub(crate) exit: ExitEvidence,
+pub struct Shutdown {
+    pub exit: ExitEvidence,
     /// The timeout, if the node exceeded it and was killed.
-    pub(crate) killed_after: Option<Duration>,
+    pub killed_after: Option<Duration>,
 }
 
 impl Cluster {
     /// Begins to restart a node with `program`. Returns false if the node is not running.
-    pub(crate) async fn begin_restart(
+    pub async fn begin_restart(
         &mut self,
         fault: u64,
         name: &str,
@@ -55,17 +55,13 @@ impl Cluster {
     }
 
     /// Returns how the node shut down for `fault`, once it has been started again.
-    pub(crate) async fn poll_restart(
-        &mut self,
-        fault: u64,
-        name: &str,
-    ) -> Result<Option<Shutdown>> {
+    pub async fn poll_restart(&mut self, fault: u64, name: &str) -> Result<Option<Shutdown>> {
         self.advance_restart(name, Duration::ZERO).await?;
         Ok(self.node(name)?.shutdowns.remove(&fault))
     }
 
     /// Waits until those of these nodes that are shutting down have been started again.
-    pub(crate) async fn finish_restarts(&mut self, names: &[String]) -> Result<()> {
+    pub async fn finish_restarts(&mut self, names: &[String]) -> Result<()> {
         for name in names {
             self.advance_restart(name, Duration::MAX).await?;
         }

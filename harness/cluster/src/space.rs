@@ -25,7 +25,7 @@ const MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is 
 /// The disk with the run directory is full.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{}. {}", self.gap(), Reason::ResultsDiskFull.remedy())]
-pub(crate) struct DiskFull {
+pub struct DiskFull {
     directory: PathBuf,
     /// How that was noticed.
     evidence: String,
@@ -33,13 +33,13 @@ pub(crate) struct DiskFull {
 
 impl DiskFull {
     /// Returns the cause of `error` if that is a failed write to a full disk. It keeps the error's text.
-    pub(crate) fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
+    pub fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
         let mut causes = error.chain().filter_map(|it| it.downcast_ref::<io::Error>());
         let evidence = error.to_string();
         causes.any(is_out_of_space).then(|| DiskFull { directory: directory.to_owned(), evidence })
     }
 
-    pub(crate) fn gap(&self) -> Undecided {
+    pub fn gap(&self) -> Undecided {
         let DiskFull { directory, evidence } = self;
         Reason::ResultsDiskFull
             .because(format!("the disk with {} is full: {evidence}", directory.display()))
@@ -51,7 +51,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
 }
 
 /// Watches the disk with the run directory.
-pub(crate) struct SpaceWatch {
+pub struct SpaceWatch {
     directory: PathBuf,
     checked_at: Option<Instant>,
     /// The length of each node's log at the last check.
@@ -70,7 +70,7 @@ impl SpaceWatch {
     }
 
     /// Returns what has ended the run, if it was this disk.
-    pub(crate) fn full(&self) -> Option<&DiskFull> {
+    pub fn full(&self) -> Option<&DiskFull> {
         self.full.as_ref()
     }
 

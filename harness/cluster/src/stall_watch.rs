@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 const TICK: Duration = Duration::from_millis(50);
 
 /// A measurement in progress. Dropping it ends the measurement.
-pub(crate) struct StallWatch(Arc<Mutex<Stalls>>);
+pub struct StallWatch(Arc<Mutex<Stalls>>);
 
 #[derive(Clone, Copy)]
 struct Stalls {
@@ -19,7 +19,7 @@ struct Stalls {
 }
 
 impl StallWatch {
-    pub(crate) fn start() -> StallWatch {
+    pub fn start() -> StallWatch {
         let state = Arc::new(Mutex::new(Stalls::new(Instant::now())));
         let watched = Arc::downgrade(&state);
         thread::spawn(move || {
@@ -32,7 +32,7 @@ impl StallWatch {
     }
 
     /// Returns the longest stall so far, including one that has just ended.
-    pub(crate) fn longest(&self) -> Duration {
+    pub fn longest(&self) -> Duration {
         self.sample().longest
     }
 

@@ -8,6 +8,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::targets::{
+    DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, SetupScope, fatal_patterns,
+};
 use results::RunDirectory;
 use results::events::Journal;
 use sandbox::image::{Guest, Image, Rootfs};
@@ -22,10 +26,6 @@ use super::network::Network;
 use super::node::{Node, Runner, instance_setup};
 use super::probe::Probe;
 use super::{Cluster, Links, catch_up};
-use crate::plan::Plan;
-use crate::plan::targets::{
-    DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, SetupScope, fatal_patterns,
-};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
 const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
@@ -41,7 +41,7 @@ impl Cluster {
     }
 
     /// Builds the network, and writes the files of every node.
-    pub(crate) async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+    pub async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         Cluster::build(plan, directory, true).await
     }
 
@@ -107,14 +107,14 @@ impl Cluster {
     }
 
     /// Records the processes and leaders of this cluster from now on.
-    pub(crate) fn record_to(&mut self, journal: &Journal) {
+    pub fn record_to(&mut self, journal: &Journal) {
         for node in self.nodes.values_mut() {
             node.probe.journal = journal.clone();
         }
     }
 
     /// Repeats the setup of a running cluster with one group.
-    pub(crate) async fn set_up_again(&self) -> Result<()> {
+    pub async fn set_up_again(&self) -> Result<()> {
         let (suite, target) = (&self.plan.suite, &self.target);
         let nodes = self.contexts(&suite.member_names());
         let group = target.setup(suite, SetupScope::Group, &nodes).await;
@@ -123,7 +123,7 @@ impl Cluster {
 
     /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
     /// node becomes ready on an erased disk.
-    pub(crate) async fn settle_disks(&mut self) -> Result<()> {
+    pub async fn settle_disks(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.settles_new_disks = true;
             node.runner.ask::<()>(Request::Settle)?;
@@ -134,14 +134,14 @@ impl Cluster {
     }
 
     /// Returns the source of the clients of this cluster.
-    pub(crate) fn driver(&self) -> Arc<dyn Driver> {
+    pub fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
         let own = target.info.environment.as_ref().and_then(|it| it.driver(node));
         own.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
-    pub(crate) fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
+    pub fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
         names.iter().map(|it| (*self.nodes[it].probe.node).clone()).collect()
     }
 
@@ -151,7 +151,7 @@ impl Cluster {
     }
 
     /// Returns the wait of [`Cluster::ready`], which does not borrow the cluster.
-    pub(crate) fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
+    pub fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
         let probes = self.probes();
         let pairs = self.nodes.len() * self.nodes.len() / 2;
         let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;

@@ -26,26 +26,26 @@ pub(crate) type Counts = BTreeMap<String, (i32, Duration)>;
 
 /// Measures the time that the machine takes from a period, which counts against no deadline: the CPU
 /// waits of the node that waited longest, plus the stalls of the harness.
-pub(crate) struct LostTime {
+pub struct LostTime {
     start: Instant,
     waits: CpuWaits,
     stalls: StallWatch,
 }
 
 impl LostTime {
-    pub(crate) fn start(cluster: &Cluster) -> LostTime {
+    pub fn start(cluster: &Cluster) -> LostTime {
         let waits = CpuWaits { last: cluster.waits(), totals: BTreeMap::new() };
         LostTime { start: Instant::now(), waits, stalls: StallWatch::start() }
     }
 
     /// Takes a sample, and returns the time lost since the start. It never decreases, and never
     /// exceeds the time that has passed.
-    pub(crate) fn total(&mut self, cluster: &Cluster) -> Duration {
+    pub fn total(&mut self, cluster: &Cluster) -> Duration {
         self.add(cluster.waits()).lost
     }
 
     /// Adds a sample that the caller has taken, and returns the period since the start.
-    pub(crate) fn add(&mut self, counts: Counts) -> Period {
+    pub fn add(&mut self, counts: Counts) -> Period {
         let lost = self.waits.add(counts) + self.stalls.total();
         let length = self.start.elapsed();
         Period::new(length, lost.min(length))
@@ -73,17 +73,17 @@ impl CpuWaits {
 
 /// How long each node has waited for a processor.
 #[derive(Debug, Default)]
-pub(crate) struct Starvation {
+pub struct Starvation {
     /// Time from the first sample to the last.
     of: Duration,
     last: Option<(Duration, Counts)>,
     nodes: BTreeMap<String, Wait>,
     /// The other delays of machines.
-    pub(crate) delays: Delays,
+    pub delays: Delays,
     /// The longest time for which the harness did not run.
-    pub(crate) stall: Option<Duration>,
+    pub stall: Option<Duration>,
     /// The [`LostTime`] of the sampled period.
-    pub(crate) lost: Option<Duration>,
+    pub lost: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,7 +97,7 @@ struct Wait {
 impl Starvation {
     /// Adds the sample `counts`, taken at `now`. The origin of `now` must be the same for all
     /// samples.
-    pub(crate) fn look(&mut self, now: Duration, counts: Counts) {
+    pub fn look(&mut self, now: Duration, counts: Counts) {
         if let Some((then, before)) = &self.last {
             let between = now.saturating_sub(*then);
             self.of += between;
@@ -115,7 +115,7 @@ impl Starvation {
     }
 
     /// Returns the totals in the format of the history.
-    pub(crate) fn note(&self) -> Starved {
+    pub fn note(&self) -> Starved {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let wait = |it: &Wait| CpuWait { total_ms: millis(it.sum), longest_ms: millis(it.longest) };
         Starved {

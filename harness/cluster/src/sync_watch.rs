@@ -13,13 +13,13 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use tokio::sync::watch;
 
-use crate::cluster::tasks::{JoinHandle, spawn_blocking};
+use crate::tasks::{JoinHandle, spawn_blocking};
 
 /// Pause between two fsyncs, long enough not to disturb the nodes.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A measurement in progress. Dropping it ends the measurement.
-pub(crate) struct SyncWatch {
+pub struct SyncWatch {
     running: watch::Sender<bool>,
     thread: JoinHandle<Option<Duration>>,
 }

@@ -25,27 +25,23 @@ fn restore<T: Any>(result: Result<Erased, JoinError>) -> Result<T, JoinError> {
 
 /// See [`tokio::task::JoinHandle`].
 #[derive(Debug)]
-pub(crate) struct JoinHandle<T>(tokio::task::JoinHandle<Erased>, PhantomData<fn() -> T>);
+pub struct JoinHandle<T>(tokio::task::JoinHandle<Erased>, PhantomData<fn() -> T>);
 
-pub(crate) fn spawn<T: Any + Send>(
-    future: impl Future<Output = T> + Send + 'static,
-) -> JoinHandle<T> {
+pub fn spawn<T: Any + Send>(future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     JoinHandle(tokio::spawn(erase(future)), PhantomData)
 }
 
-pub(crate) fn spawn_blocking<T: Any + Send>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> JoinHandle<T> {
+pub fn spawn_blocking<T: Any + Send>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     let work: Box<dyn FnOnce() -> Erased + Send> = Box::new(|| Box::new(work()));
     JoinHandle(tokio::task::spawn_blocking(work), PhantomData)
 }
 
 impl<T> JoinHandle<T> {
-    pub(crate) fn is_finished(&self) -> bool {
+    pub fn is_finished(&self) -> bool {
         self.0.is_finished()
     }
 
-    pub(crate) fn abort(&self) {
+    pub fn abort(&self) {
         self.0.abort();
     }
 }
@@ -60,7 +56,7 @@ impl<T: Any> Future for JoinHandle<T> {
 
 /// See [`tokio::task::JoinSet`]. Dropping it aborts its tasks.
 #[derive(Debug)]
-pub(crate) struct JoinSet<T>(tokio::task::JoinSet<Erased>, PhantomData<fn() -> T>);
+pub struct JoinSet<T>(tokio::task::JoinSet<Erased>, PhantomData<fn() -> T>);
 
 impl<T> Default for JoinSet<T> {
     fn default() -> Self {
@@ -69,19 +65,19 @@ impl<T> Default for JoinSet<T> {
 }
 
 impl<T: Any + Send> JoinSet<T> {
-    pub(crate) fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
+    pub fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
         self.0.spawn(erase(future));
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(crate) fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
+    pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.try_join_next().map(restore)
     }
 
-    pub(crate) async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
+    pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.join_next().await.map(restore)
     }
 
@@ -89,19 +85,19 @@ impl<T: Any + Send> JoinSet<T> {
         self.0.join_all().await.into_iter().flat_map(|it| restore(Ok(it))).collect()
     }
 
-    pub(crate) async fn shutdown(&mut self) {
+    pub async fn shutdown(&mut self) {
         self.0.shutdown().await;
     }
 }
 
-pub(crate) fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
+pub fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
     let mut output = None;
     runtime.block_on(Box::pin(async { output = Some(future.await) }) as LocalBoxFuture<'_, ()>);
     output.expect("the future has completed")
 }
 
 /// Returns the outputs in order. Each wake-up polls all futures, so this suits about one for each node or client.
-pub(crate) fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
+pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
     let mut all = JoinAll { slots: Vec::new(), is_last: |_| false };
     for future in futures {
         all.slots.push((Some(Box::pin(future)), None));
@@ -110,7 +106,7 @@ pub(crate) fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> Join
 }
 
 /// Joins as [`join_all`] does, but returns the first error at once.
-pub(crate) fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
+pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
     futures: Vec<F>,
 ) -> impl Future<Output = anyhow::Result<Vec<T>>> {
     let mut all = JoinAll { is_last: Result::is_err, ..join_all(futures) };
@@ -119,7 +115,7 @@ pub(crate) fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
     })
 }
 
-pub(crate) struct JoinAll<F: Future> {
+pub struct JoinAll<F: Future> {
     slots: Vec<Slot<F>>,
     /// Whether an output ends the wait for the others.
     is_last: fn(&F::Output) -> bool,

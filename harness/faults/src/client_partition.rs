@@ -2,11 +2,11 @@
 //!
 //! Dropping only replies lets a request take effect without its client knowing, which exposes unsafe retries.
 
+use plan::grudge::Grudge;
 use sandbox::network::fabric::CLIENTS;
 
 use super::partition::Partition;
 use super::prelude::*;
-use crate::plan::grudge::Grudge;
 
 /// Which packets are dropped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -41,7 +41,7 @@ pub struct ClientPartitionAct {
 
 affects!(ClientPartitionAct.nodes);
 
-pub(crate) struct ClientPartition;
+pub struct ClientPartition;
 
 impl Fault for ClientPartition {
     type Options = ClientPartitionSpec;

@@ -10,14 +10,14 @@
 
 use std::time::{Duration, Instant};
 
+use cluster::clocks::{SkewSlot, TimedReading};
+use cluster::tasks::JoinHandle;
+use plan::skew::Skew;
 use rand::RngExt;
 use sandbox::clock::SKEWS_MAX;
 use tokio::time::timeout;
 
 use super::prelude::*;
-use crate::cluster::clocks::{SkewSlot, TimedReading};
-use crate::cluster::tasks::JoinHandle;
-use crate::plan::skew::Skew;
 
 fault_options! {
     /// Parameters of clock faults.
@@ -41,7 +41,7 @@ pub struct WrongClock {
 affects!(WrongClock.node);
 
 /// A wrong clock.
-pub(crate) struct Clock {
+pub struct Clock {
     wrong: WrongClock,
     /// `None`: the skew was not applied.
     slot: Option<SkewSlot>,

@@ -7,15 +7,15 @@ use std::slice::from_ref;
 use std::time::Duration;
 
 use checker::FaultWindow;
+use cluster::tasks::{JoinSet, join_all};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use plan::targets::NodeContext;
+use plan::targets::templates::Templates;
 use rand::seq::SliceRandom;
 use sandbox::process::command::is_start_failure;
 use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
-use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::targets::NodeContext;
-use crate::plan::targets::templates::Templates;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// A command may fail because it made its node exit. The exit then follows within this time.
@@ -92,7 +92,7 @@ impl CommandAct {
 /// The output or error of a command, by node.
 type Outcomes = Vec<(String, Result<String>)>;
 
-pub(crate) struct Command {
+pub struct Command {
     act: CommandAct,
     stage: Stage,
     is_ending: bool,

@@ -49,7 +49,7 @@ fn is_usual(mode: &Decay) -> bool {
 affects!(CorruptionAct.node);
 
 /// A disk that is damaged, and later replaced.
-pub(crate) struct Corruption {
+pub struct Corruption {
     rot: CorruptionAct,
     owns_kill: bool,
     /// Whether there was anything to damage.

@@ -12,7 +12,7 @@ use super::prelude::*;
 /// its mean.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
-pub(crate) struct CrashLoop {
+pub struct CrashLoop {
     node: Vec<String>,
     kills: u64,
     /// Polls since the last kill, which come about every 50 ms.

@@ -9,17 +9,17 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use checker::FaultWindow;
+use cluster::tasks::JoinSet;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use plan::fault::{Breakpoint, FileOperation, FilePattern};
+use plan::suite::DURATION_MAX;
+use plan::targets::templates::Templates;
 use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::process::ExitEvidence;
 
 use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
-use crate::cluster::tasks::JoinSet;
-use crate::plan::fault::{Breakpoint, FileOperation, FilePattern};
-use crate::plan::suite::DURATION_MAX;
-use crate::plan::targets::templates::Templates;
 
 /// A process cannot end while one of its operations is held, and a kill must show its effect soon.
 const HOLD_MAX: Duration = Duration::from_secs(3);
@@ -29,7 +29,7 @@ const HOLD_MAX: Duration = Duration::from_secs(3);
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, clap::ValueEnum,
 )]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum CrashKind {
+pub enum CrashKind {
     /// SIGKILL, which loses no write.
     #[default]
     Kill,
@@ -46,49 +46,47 @@ impl fmt::Display for CrashKind {
 fault_options! {
     /// Parameters of crashes at a file operation.
     #[derive(Default)]
-    #[non_exhaustive]
-    pub struct CrashPointSpec {
+        pub struct CrashPointSpec {
         /// The operations that count; default: all.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        pub(crate) operations: Vec<FileOperation>,
+        pub operations: Vec<FileOperation>,
         /// A pattern with `*`, `**` and `?` that matches the end of a path in the data directory, such as
         /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
-        pub(crate) files: String,
+        pub files: String,
         /// Which matching operation since the fault began; default: random, up to 16.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(min = 1))]
-        pub(crate) nth: Option<u64>,
+        pub nth: Option<u64>,
         /// Counts 32 of the node's frequent operations, such as log appends, as one; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        pub(crate) prefer_rare: bool,
+        pub prefer_rare: bool,
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText")]
         #[schemars(extend("default" = "0s"))]
-        pub(crate) hold: Duration,
+        pub hold: Duration,
         /// Whether writes without an fsync survive; default: kill, but power-loss in `schism crash-points`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        pub(crate) by: Option<CrashKind>,
+        pub by: Option<CrashKind>,
         /// Starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is
         /// no crash; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        pub(crate) run: Vec<String>,
+        pub run: Vec<String>,
         /// The node first crashes and restarts, so that its recovery is counted; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        pub(crate) recovery: bool,
+        pub recovery: bool,
     }
 }
 
 /// A crash at a file operation in a plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct CrashPointAct {
     node: String,
     by: CrashKind,
     /// Without `nth`, the node crashes when `run` has succeeded, or without `run` when the fault ends.
-    pub(crate) before: Breakpoint,
+    pub before: Breakpoint,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -120,19 +118,19 @@ impl CrashPointSpec {
 
 impl CrashPointAct {
     /// The evidence with the number of matching operations by shape.
-    pub(crate) const OPERATIONS: &str = "file operations";
+    pub const OPERATIONS: &str = "file operations";
     /// The evidence with the number of systematic states.
-    pub(crate) const STATES: &str = "crash states";
+    pub const STATES: &str = "crash states";
 
     /// Lets a power loss leave the systematic state with this number.
-    pub(crate) fn select_state(&mut self, model: Model, number: usize) {
+    pub fn select_state(&mut self, model: Model, number: usize) {
         if self.by == CrashKind::PowerLoss {
             (self.state, self.model) = (Some(number), Some(model));
         }
     }
 }
 
-pub(crate) struct CrashPoint {
+pub struct CrashPoint {
     act: CrashPointAct,
     /// The task of `run`, until it has ended. Dropping it kills the command.
     command: JoinSet<Result<String>>,

@@ -90,7 +90,7 @@ impl std::fmt::Display for BadDisk {
 affects!(BadDisk.node);
 
 /// A faulty disk.
-pub(crate) struct Disk {
+pub struct Disk {
     what: BadDisk,
     /// Failures and slow fsyncs counted before the fault began.
     before: [u64; 2],

@@ -6,11 +6,11 @@
 
 use std::slice::from_ref;
 
+use plan::fault::BoundSpec;
+use plan::scenario::ScenarioStep;
 use sandbox::disk::CorruptionMode;
 
 use super::prelude::*;
-use crate::plan::fault::BoundSpec;
-use crate::plan::scenario::ScenarioStep;
 
 fault_options! {
     /// Parameters of file corruption that a node keeps.
@@ -50,7 +50,7 @@ impl FileCorruptionSpec {
     }
 }
 
-pub(crate) struct FileCorruption {
+pub struct FileCorruption {
     act: FileCorruptionAct,
     /// Whether the node was killed, or its files were copied.
     has_begun: bool,
@@ -166,7 +166,7 @@ fn faults_and_steps<'s>(
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
-        let Some(scenario) = fault.options::<crate::plan::scenario::Scenario>() else {
+        let Some(scenario) = fault.options::<plan::scenario::Scenario>() else {
             faults.push(fault);
             continue;
         };

@@ -1,10 +1,11 @@
 //! Holds the packets between a node and its peers, and then delivers them all.
 
+use cluster::HeldPackets;
+use plan::fault::direction::Direction;
+use plan::grudge::Grudge;
+use plan::suite::different_nodes;
+
 use super::prelude::*;
-use crate::cluster::HeldPackets;
-use crate::plan::fault::direction::Direction;
-use crate::plan::grudge::Grudge;
-use crate::plan::suite::different_nodes;
 
 fault_options! {
     /// Parameters of held traffic.
@@ -46,7 +47,7 @@ impl HoldAct {
     }
 }
 
-pub(crate) struct Hold {
+pub struct Hold {
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
     before: HeldPackets,

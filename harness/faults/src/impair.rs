@@ -5,16 +5,14 @@
 //! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
 //! faults impair the same link, their impairments add up.
 
+use cluster::Carriage;
+use plan::fault::direction::Direction;
+use plan::fault::links::{Impaired, LinkSelection, Shape, describe_links, validate_impairment};
+use plan::impairment::Impairment;
 use rand::RngExt;
+use run::nemesis::fault::measure_links;
 
 use super::prelude::*;
-use crate::cluster::Carriage;
-use crate::plan::fault::direction::Direction;
-use crate::plan::fault::links::{
-    Impaired, LinkSelection, Shape, describe_links, validate_impairment,
-};
-use crate::plan::impairment::Impairment;
-use crate::run::nemesis::fault::measure_links;
 
 fault_options! {
     /// Parameters of impaired links.
@@ -74,7 +72,7 @@ impl ImpairSpec {
             if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
         let mut common = self.process();
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
-            common.at_once = crate::plan::fault::AtOnce::All;
+            common.at_once = plan::fault::AtOnce::All;
         }
         LinkSelection {
             common,
@@ -95,7 +93,7 @@ impl ImpairSpec {
 }
 
 /// An impairment of links.
-pub(crate) struct Impair {
+pub struct Impair {
     what: Impaired,
     /// What the links had carried before the fault began.
     before: Carriage,

@@ -3,7 +3,7 @@
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
 
-pub(crate) struct Join;
+pub struct Join;
 
 impl Fault for Join {
     type Options = MemberSpec;

@@ -3,11 +3,9 @@
 //! All signals are sent before waiting for any node to end. If the nodes died one after another,
 //! the remaining ones could react.
 
-use serde_json::{Value, json};
-
 use super::prelude::*;
 
-pub(crate) struct Kill {
+pub struct Kill {
     nodes: Vec<String>,
     /// The nodes that this fault killed, and must start again. Nodes that another fault ended are
     /// started by that fault.

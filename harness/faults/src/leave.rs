@@ -3,7 +3,7 @@
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
 
-pub(crate) struct Leave;
+pub struct Leave;
 
 impl Fault for Leave {
     type Options = MemberSpec;

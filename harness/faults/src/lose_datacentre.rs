@@ -20,6 +20,13 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use checker::FaultWindow;
+use cluster::members;
+use cluster::members::{Nodes, Survey};
+use cluster::tasks::{JoinHandle, spawn};
+use plan::configuration::Configuration;
+use plan::fault::members::keeps_majority;
+use plan::suite::{Load, known_datacentre, spread_replicas};
+use plan::targets::membership::View;
 use settings::Level;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -28,13 +35,6 @@ use super::membership::{
     Change, DECISION, MembershipChange, POLL_INTERVAL, UNANSWERED, before, meets_change,
 };
 use super::prelude::*;
-use crate::cluster::members;
-use crate::cluster::members::{Nodes, Survey};
-use crate::cluster::tasks::{JoinHandle, spawn};
-use crate::plan::configuration::Configuration;
-use crate::plan::fault::members::keeps_majority;
-use crate::plan::suite::{Load, known_datacentre, spread_replicas};
-use crate::plan::targets::membership::View;
 
 fault_options! {
     /// Parameters of lost data centres.
@@ -108,7 +108,7 @@ fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
 
 affects!(LostDatacentre.nodes);
 
-pub(crate) struct LoseDatacentre {
+pub struct LoseDatacentre {
     what: LostDatacentre,
     stage: Stage,
     /// What the removal waits for.
@@ -377,8 +377,9 @@ fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String>
 mod tests {
     use std::collections::BTreeSet;
 
+    use plan::Plan;
+
     use super::*;
-    use crate::plan::Plan;
 
     /// Returns a suite with three data centres in which n1 to n6 are, and with this `w` and placement of
     /// clients.

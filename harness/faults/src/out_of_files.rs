@@ -13,7 +13,7 @@ use sandbox::process::FilesEvidence;
 
 use super::prelude::*;
 
-pub(crate) struct OutOfFiles {
+pub struct OutOfFiles {
     node: String,
     /// Whether the limit is lowered.
     is_short: bool,

@@ -9,16 +9,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cluster::Dropped;
+use plan::configuration;
+use plan::fault::direction::Direction;
+use plan::fault::links::{LinkSelection, Shape};
+use plan::grudge::Grudge;
+use plan::suite::known_keyspace;
 use rand::RngExt;
-use serde_json::{Value, json};
 
 use super::prelude::*;
-use crate::cluster::Dropped;
-use crate::plan::configuration;
-use crate::plan::fault::direction::Direction;
-use crate::plan::fault::links::{LinkSelection, Shape};
-use crate::plan::grudge::Grudge;
-use crate::plan::suite::known_keyspace;
 
 fault_options! {
     /// Parameters of partitions.
@@ -72,7 +71,7 @@ fn swizzle(
 }
 
 /// An active partition.
-pub(crate) struct Partition {
+pub struct Partition {
     grudge: Grudge,
     /// The counters before the cut began.
     before: Dropped,
@@ -234,15 +233,16 @@ fn dropped_by(grudge: &Grudge, before: &Dropped, after: &Dropped) -> BTreeMap<St
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::plan::targets::keyspaces::Keyspaces;
-    use crate::targets::bundled::Bundled;
     use std::collections::BTreeSet;
 
-    use crate::plan::Plan;
-    use crate::plan::schedule::PlannedFault;
-    use crate::plan::seed::Seed;
-    use crate::plan::suite::{EMBEDDED, Embedded, Suite, smoke_with};
+    use bundled::Bundled;
+    use plan::Plan;
+    use plan::schedule::PlannedFault;
+    use plan::seed::Seed;
+    use plan::suite::{EMBEDDED, Embedded, Suite, smoke_with};
+    use plan::targets::keyspaces::Keyspaces;
+
+    use super::*;
 
     fn names(count: usize) -> Vec<String> {
         (1..=count).map(|number| format!("n{number}")).collect()

@@ -8,7 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
-pub(crate) struct Pause(Vec<String>);
+pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
     type Options = ProcessSpec;

@@ -4,14 +4,14 @@
 
 use std::num::NonZeroU16;
 
+use cluster::Dropped;
+use plan::fault::direction::Direction;
+use plan::fault::links::{LinkSelection, Shape};
+use plan::grudge::Grudge;
 use rand::seq::IndexedRandom;
 
 use super::partition::note_dropped;
 use super::prelude::*;
-use crate::cluster::Dropped;
-use crate::plan::fault::direction::Direction;
-use crate::plan::fault::links::{LinkSelection, Shape};
-use crate::plan::grudge::Grudge;
 
 fault_options! {
     /// Parameters of partitions of one port.
@@ -52,7 +52,7 @@ pub struct PortPartitionAct {
 
 affects!(PortPartitionAct.links);
 
-pub(crate) struct PortPartition(PortPartitionAct);
+pub struct PortPartition(PortPartitionAct);
 
 impl Fault for PortPartition {
     type Options = PortPartitionSpec;

@@ -14,7 +14,7 @@ use super::prelude::*;
 /// So many changed files of a node are named in the evidence.
 const FILES_NAMED_MAX: usize = 20;
 
-pub(crate) struct PowerLoss {
+pub struct PowerLoss {
     nodes: Vec<String>,
     /// The nodes that were running, and must be started again.
     killed: Vec<String>,
@@ -61,7 +61,7 @@ pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Resu
 }
 
 /// Discards the connections of the killed `node` and what it had not synced, and describes the latter.
-pub(super) fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
+pub fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
     discard_connections(cx, node)?;
     let (LossReport { total: Lost { bytes, files, names }, files: mut changed }, limits) =
         cx.cluster.disk(node)?.lose_power(cx.fault)?;

@@ -1,20 +1,19 @@
 //! The names that nearly every fault needs.
 
-pub(super) use anyhow::Result;
-pub(super) use async_trait::async_trait;
-pub(super) use rand::rngs::ChaCha8Rng;
-pub(super) use schemars::JsonSchema;
-pub(super) use serde::{Deserialize, Serialize};
-
-pub(super) use crate::plan::fault::{
+pub use anyhow::Result;
+pub use async_trait::async_trait;
+pub use plan::fault::{
     Act, ActInfo, Affected, Aim, AtOnce, CommonOptions, Fault, FaultInfo, FaultSpec, Membership,
     Offer, OptionsInfo, ProcessSpec, Scene, Selects, Tag, TimedAct, affects, fault_options,
     selector,
 };
-pub(super) use crate::plan::schema::values::{DurationText, Selectors};
-pub(super) use crate::plan::shuffled;
-pub(super) use crate::plan::suite::{Step, Suite, ValidationError, lacks};
-pub(super) use crate::plan::targets::Capability;
-pub(super) use crate::run::nemesis::fault::{
+pub use plan::schema::values::{DurationText, Selectors};
+pub use plan::shuffled;
+pub use plan::suite::{Step, Suite, ValidationError, lacks};
+pub use plan::targets::Capability;
+pub use rand::rngs::ChaCha8Rng;
+pub use run::nemesis::fault::{
     Evidence, FaultAction, FaultContext, FaultProgress, Healed, NOT_RUNNING, millis,
 };
+pub use schemars::JsonSchema;
+pub use serde::{Deserialize, Serialize};

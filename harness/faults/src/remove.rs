@@ -3,7 +3,7 @@
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
 
-pub(crate) struct Remove;
+pub struct Remove;
 
 impl Fault for Remove {
     type Options = MemberSpec;

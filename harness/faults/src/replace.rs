@@ -3,10 +3,10 @@
 use std::{fmt, slice};
 
 use itertools::Itertools as _;
+use plan::fault::members::keeps_majority;
 
 use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
 use super::prelude::*;
-use crate::plan::fault::members::keeps_majority;
 
 /// A member that is killed and loses its disk, and the spare node that takes its place.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ impl fmt::Display for Replacement {
 
 affects!(Replacement.lost);
 
-pub(crate) struct Replace;
+pub struct Replace;
 
 impl Fault for Replace {
     type Options = MemberSpec;

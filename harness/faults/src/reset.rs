@@ -8,13 +8,13 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use itertools::Itertools as _;
+use plan::fault::links::{LinkSelection, describe_links};
+use plan::grudge::Grudge;
 use sandbox::network::fabric::{CLIENTS, HARNESS_ADDRESS};
 use sandbox::process::{Connections, ResetEvidence};
 use tokio::time::Instant;
 
 use super::prelude::*;
-use crate::plan::fault::links::{LinkSelection, describe_links};
-use crate::plan::grudge::Grudge;
 
 /// The time between two rounds, in which nodes can reconnect.
 const INTERVAL: Duration = Duration::from_millis(200);
@@ -59,7 +59,7 @@ pub struct ResetAct {
 
 affects!(ResetAct.links);
 
-pub(crate) struct Reset {
+pub struct Reset {
     act: ResetAct,
     rounds: u64,
     next_round: Instant,

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use checker::FaultWindow;
+use cluster::catch_up;
+use cluster::tasks::{JoinHandle, spawn};
 use itertools::Itertools as _;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::prelude::*;
-use crate::cluster::catch_up;
-use crate::cluster::tasks::{JoinHandle, spawn};
 
 fault_options! {
     /// Parameters of a rolling restart.
@@ -45,7 +45,7 @@ impl fmt::Display for Restart {
 affects!(Restart.nodes);
 
 /// A rolling restart.
-pub(crate) struct RollingRestart {
+pub struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
     left: Vec<String>,
     program: Option<String>,
@@ -259,8 +259,8 @@ impl FaultAction for RollingRestart {
 mod tests {
     use std::collections::BTreeSet;
 
-    use crate::plan::Plan;
-    use crate::plan::suite::smoke_with;
+    use plan::Plan;
+    use plan::suite::smoke_with;
 
     #[test]
     fn all_nodes_are_restarted_in_an_order_that_the_seed_chooses() {

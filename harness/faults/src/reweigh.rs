@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use plan::configuration::WEIGHT_MAX;
 use rand::RngExt;
 
 use super::membership::{self, CANDIDATES, CHANGED, Change, MembershipChange};
 use super::prelude::*;
-use crate::plan::configuration::WEIGHT_MAX;
 
 /// The weights from which one is drawn if the suite gives none.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
@@ -39,7 +39,7 @@ impl fmt::Display for Reweighing {
 
 affects!(Reweighing.nodes);
 
-pub(crate) struct Reweigh;
+pub struct Reweigh;
 
 impl Fault for Reweigh {
     type Options = ReweighSpec;

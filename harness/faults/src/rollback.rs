@@ -8,7 +8,7 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-pub(crate) struct Rollback {
+pub struct Rollback {
     node: String,
     stage: Stage,
 }

@@ -5,7 +5,7 @@
 
 use super::prelude::*;
 
-pub(crate) struct SlowStart {
+pub struct SlowStart {
     node: Vec<String>,
     owns_kill: bool,
     is_stopped: bool,

@@ -3,19 +3,19 @@
 use std::sync::Once;
 use std::time::Duration;
 
+use bundled::Bundled;
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::registry::built_in_faults;
+use plan::targets::keyspaces::Keyspaces;
+use plan::targets::membership::MembershipApi;
+use plan::targets::{
+    Launch, Leader, NodeContext, NodeGroup, ReplicaState, Replicas, Target, TargetInfo,
+};
 use serde_json::{Value, json};
 use workloads::Leadership;
 
 use super::prelude::*;
-use crate::plan::Plan;
-use crate::plan::registry::built_in_faults;
-use crate::plan::targets::keyspaces::Keyspaces;
-use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{
-    Launch, Leader, NodeContext, NodeGroup, ReplicaState, Replicas, Target, TargetInfo,
-};
-use crate::targets::bundled::Bundled;
 
 const SHARD: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -71,7 +71,7 @@ impl Replicas for Universal {
 /// Returns a suite with `fault`. Eight nodes have roles, and six do not. The last node is a spare.
 fn suite(nodes: usize, fault: &Value) -> Result<Suite, String> {
     static REGISTER: Once = Once::new();
-    REGISTER.call_once(|| crate::api::register_target(Universal));
+    REGISTER.call_once(|| harness::api::register_target(Universal));
     let text = format!(
         "suite: all
 cluster: {{ nodes: {nodes}, spares: 1, target: universal, keyspaces: {{ register: {{ policy: register, n: 3, r: 2, w: 2 }} }} }}

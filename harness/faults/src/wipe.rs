@@ -18,7 +18,7 @@
 
 use super::prelude::*;
 
-pub(crate) struct Wipe {
+pub struct Wipe {
     node: Vec<String>,
     /// Whether this fault killed the node, and must start it again.
     owns_kill: bool,

@@ -5,49 +5,50 @@
 //! file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
-pub(crate) mod bench;
 pub mod configuration;
 pub mod fault;
+pub mod migration;
 mod promises;
-pub(crate) mod references;
+pub mod references;
 pub mod registry;
 pub mod scale;
-pub(crate) mod scenario;
+pub mod scenario;
 pub mod schedule;
-pub(crate) mod schema;
+pub mod schema;
 pub mod script;
 pub mod suite;
 pub mod targets;
-pub(crate) mod through_yaml;
-pub(crate) mod timeline;
-mod validate;
-pub(crate) mod words;
+pub mod through_yaml;
+pub mod timeline;
+pub mod validate;
+pub mod words;
+
+// `fault_options!` names this crate in attributes, where `$crate` does not work.
+extern crate self as plan;
 
 use std::time::Duration;
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
-use serde::{Deserialize, Serialize};
-
 pub use sandbox::clock::skew;
 pub use sandbox::network::{grudge, impairment};
 pub use sandbox::seed;
+use serde::{Deserialize, Serialize};
 
-pub(crate) use self::promises::{checkable_promises, promises};
-
-use crate::plan::fault::Tag;
-use crate::plan::schedule::PlannedFault;
-use crate::plan::script::Line;
-use crate::plan::seed::Seed;
-use crate::plan::suite::{Placement, Suite, SuiteError};
+pub use self::promises::{checkable_promises, promises};
+use crate::fault::Tag;
+use crate::schedule::PlannedFault;
+use crate::script::Line;
+use crate::seed::Seed;
+use crate::suite::{Placement, Suite, SuiteError};
 
 /// Every choice of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Plan {
     /// The version of the file format.
-    pub(crate) format: Format,
+    pub format: Format,
     /// Random seed; with the suite it determines the whole plan.
     pub seed: u64,
     /// The suite that was asked for.
@@ -69,13 +70,13 @@ pub struct Plan {
     pub copies: u32,
     /// Why a replay may differ from the recorded run.
     #[serde(skip)]
-    pub(crate) replay_note: Option<&'static str>,
+    pub replay_note: Option<&'static str>,
 }
 
 /// The number [`Plan::FORMAT`] in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "u64")]
-pub(crate) struct Format(u64);
+pub struct Format(u64);
 
 impl TryFrom<u64> for Format {
     type Error = String;
@@ -116,16 +117,16 @@ impl Plan {
     /// The version of the file format.
     pub(crate) const FORMAT: u64 = 2;
     /// The size of the largest file. A script has a few lines for each operation.
-    pub(crate) const BYTES_MAX: usize = 64 << 20;
+    pub const BYTES_MAX: usize = 64 << 20;
 
     /// Returns whether faults or scaling may change the members during the run.
-    pub(crate) fn changes_members(&self) -> bool {
+    pub fn changes_members(&self) -> bool {
         self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
     }
 
     /// Whether faults wait until there is something to lose. Scripts keep their timing, and a suite
     /// without a warm-up asks for faults during start-up.
-    pub(crate) fn awaits_updates(&self) -> bool {
+    pub fn awaits_updates(&self) -> bool {
         let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
         has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
     }
@@ -155,7 +156,7 @@ impl Plan {
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = &*references::resolve(text, Plan::BYTES_MAX);
         Plan::parse_resolved(name, text).or_else(|error| {
-            let migrated = crate::migration::plan::migrate(text).ok_or(error)?;
+            let migrated = crate::migration::migrate(text).ok_or(error)?;
             let mut plan = Plan::parse_resolved(name, &migrated.text)?;
             migrated.complete(&mut plan);
             Ok(plan)
@@ -184,7 +185,7 @@ impl Plan {
     }
 
     /// Returns whether links may be cut: by a fault, to fence a primary, or for isolated reads.
-    pub(crate) fn cuts_links(&self) -> bool {
+    pub fn cuts_links(&self) -> bool {
         let cuts = |fault: &PlannedFault| fault.act.has(Tag::CutsLinks);
         self.suite.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
@@ -242,7 +243,7 @@ fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
 }
 
 /// Returns `items` in an order drawn from `rng`.
-pub(crate) fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
+pub fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
     let mut items = items.to_vec();
     items.shuffle(rng);
     items
@@ -252,91 +253,4 @@ pub(crate) fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
 pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
     let micros = mean.as_micros() as u64;
     Duration::from_micros(rng.random_range(micros / 2..=micros + micros / 2))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::fault::FaultSpec;
-    use crate::plan::suite::{EMBEDDED, Embedded, Suite};
-
-    #[test]
-    fn clients_that_read_from_replicas_are_spread_over_all_nodes() {
-        let embedded = Embedded::named("postgres-long-fork").expect("it is embedded");
-        let suite =
-            Suite::parse(embedded.name, embedded.text).expect("the embedded suite is valid");
-        let plan = Plan::resolve(suite, 1);
-        let nodes: Vec<String> = plan.clients.iter().map(|it| it.nodes.join(" ")).collect();
-        assert_eq!(nodes[..4], ["n1", "n2", "n3", "n1"]);
-    }
-
-    fn smoke() -> Suite {
-        Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid")
-    }
-
-    #[test]
-    fn the_same_seed_gives_the_same_plan() {
-        assert_eq!(Plan::resolve(smoke(), 7), Plan::resolve(smoke(), 7));
-        assert_ne!(Plan::resolve(smoke(), 7).faults, Plan::resolve(smoke(), 8).faults);
-    }
-
-    #[test]
-    fn a_plan_is_read_back_from_its_file() {
-        let plan = Plan::resolve(smoke(), 42);
-        let text = serde_yaml::to_string(&plan).expect("a plan is plain data");
-        assert_eq!(serde_yaml::from_str::<Plan>(&text).expect("what was written is read"), plan);
-    }
-
-    #[test]
-    fn clients_that_sit_with_every_node_are_spread_evenly() {
-        let mut suite = smoke();
-        suite.workloads[0].placement = Placement::PerNode;
-        let plan = Plan::resolve(suite, 1);
-        let load = plan.suite.workloads[0].clients as usize;
-        for node in plan.suite.node_names() {
-            let seated = plan
-                .clients
-                .iter()
-                .filter(|c| c.workload == 0 && c.nodes == [node.as_str()])
-                .count();
-            assert!(seated >= load / 5 && seated <= load.div_ceil(5), "{node}: {seated} of {load}");
-        }
-    }
-
-    #[test]
-    fn adding_a_fault_does_not_move_the_others() {
-        let mut more = smoke();
-        let extra = more.faults[0].clone();
-        more.faults.push(extra);
-        let before = Plan::resolve(smoke(), 9).faults;
-        let after = Plan::resolve(more, 9).faults;
-        let partitions = |faults: &[PlannedFault]| {
-            faults.iter().filter(|f| f.spec == 0).map(|f| (f.at, f.act.clone())).collect::<Vec<_>>()
-        };
-        assert_eq!(partitions(&before), partitions(&after));
-    }
-
-    #[test]
-    fn wipes_are_drawn_move_no_other_fault_and_share_no_node_with_one() {
-        let mut more = smoke();
-        let spec = more.faults[1].common();
-        more.faults.push(FaultSpec::new::<crate::faults::wipe::Wipe>(spec));
-        for seed in 0..50 {
-            let plan = Plan::resolve(more.clone(), seed);
-            assert_eq!(plan, Plan::resolve(more.clone(), seed));
-            let (wipes, rest): (Vec<&PlannedFault>, Vec<&PlannedFault>) =
-                plan.faults.iter().partition(|fault| fault.act.kind() == "wipe");
-            let place = |fault: &PlannedFault| (fault.at, fault.lasting, fault.act.clone());
-            let before: Vec<_> = Plan::resolve(smoke(), seed).faults.iter().map(place).collect();
-            assert_eq!(rest.iter().copied().map(place).collect::<Vec<_>>(), before);
-            assert!(!wipes.is_empty(), "seed {seed} draws no wipe");
-            let same = |a: &PlannedFault, b: &PlannedFault| {
-                a.act.holds() == b.act.holds() && a.at < b.end() && b.at < a.end()
-            };
-            let shared = |wipe: &&PlannedFault| rest.iter().any(|other| same(wipe, other));
-            assert!(!wipes.iter().any(shared), "seed {seed}: {wipes:?} share a node");
-            let text = serde_yaml::to_string(&plan).expect("a plan is plain data");
-            assert_eq!(Plan::parse("plan.yaml", &text).expect("no mistake"), plan);
-        }
-    }
 }

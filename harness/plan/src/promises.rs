@@ -5,13 +5,13 @@ use checker::{Budget, Checker, ReplicaReads};
 use super::suite::Suite;
 
 /// Returns the checkers for what `suite` promises. Only these may report a violation.
-pub(crate) fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
+pub fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     checkable_promises(suite, budget, &[])
 }
 
 /// Returns those of [`promises()`] that can be checked if some keyspaces have no local reads. There an
 /// ordinary read through any node shows the final state, and says nothing about convergence.
-pub(crate) fn checkable_promises(
+pub fn checkable_promises(
     suite: &Suite,
     budget: &Budget,
     without_local_reads: &[String],

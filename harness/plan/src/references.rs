@@ -13,7 +13,7 @@ use super::suite::Suite;
 use super::suite::variables::Values;
 
 /// Returns `document` as YAML, with references in place of secrets.
-pub(crate) fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
+pub fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
     let text = serde_yaml::to_string(document)?;
     let original: Value = serde_yaml::from_str(&text)?;
     let mut document = original.clone();
@@ -22,7 +22,7 @@ pub(crate) fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
 }
 
 /// Returns YAML with secrets in place of references. Invalid text stays as it is, for its parser to explain.
-pub(crate) fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
+pub fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
     if secrets::references(text).is_empty() {
         return text.into();
     }
@@ -34,7 +34,7 @@ pub(crate) fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
 }
 
 /// Registers the secrets that stand in a suite. `file` has its text, unless that was changed or is embedded.
-pub(crate) fn register(file: Option<&str>, text: &str) {
+pub fn register(file: Option<&str>, text: &str) {
     match yaml::parse::<Value>(text) {
         Ok(document) => {
             if let Some(file) = file {
@@ -58,7 +58,7 @@ pub(crate) fn resolve_values(values: &Values) -> Values {
 }
 
 /// Returns an error that names each secret that `suite` still refers to.
-pub(crate) fn require_secrets(suite: &Suite) -> Result<()> {
+pub fn require_secrets(suite: &Suite) -> Result<()> {
     let missing = secrets::references(&serde_yaml::to_string(suite)?);
     ensure!(
         missing.is_empty(),

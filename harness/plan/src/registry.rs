@@ -73,25 +73,23 @@ fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
 }
 
 /// Returns all targets that are written in YAML.
-pub(crate) fn ready_made() -> &'static [BuiltIn] {
+pub fn ready_made() -> &'static [BuiltIn] {
     read().ready_made
 }
 
 /// Returns the YAML target of this name, unless a registered target replaces it.
-pub(crate) fn built_in(name: &str) -> Option<&'static BuiltIn> {
+pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
     ready_made().iter().find(|it| it.name == name && rust_target(name).is_none())
 }
 
 /// Returns the names of all targets.
-pub(crate) fn target_names() -> Vec<String> {
+pub fn target_names() -> Vec<String> {
     let in_rust = rust_targets().into_iter().map(|it| name_of(&*it));
     in_rust.chain(ready_made().iter().map(|it| it.name.to_owned())).unique().collect()
 }
 
 /// Returns the target that a suite selects.
-pub(crate) fn resolve_target(
-    spec: Option<&TargetSpec>,
-) -> Result<Arc<dyn Target>, ValidationError> {
+pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, ValidationError> {
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
     let (own, build) = (spec.description(), read().build_target);
     let Some(name) = own.like.as_ref().filter(|_| own.compose.is_none()) else {
@@ -133,21 +131,21 @@ pub fn add_fault(kind: FaultKind) {
     }
 }
 
-pub(crate) fn built_in_faults() -> &'static [FaultKind] {
+pub fn built_in_faults() -> &'static [FaultKind] {
     read().faults
 }
 
 /// Returns the built-in faults, then the custom ones.
-pub(crate) fn faults() -> impl Iterator<Item = &'static FaultKind> {
+pub fn faults() -> impl Iterator<Item = &'static FaultKind> {
     let custom = read().custom_faults.clone();
     built_in_faults().iter().chain(custom)
 }
 
 /// Returns the fault of this name.
-pub(crate) fn fault(name: &str) -> Option<&'static FaultKind> {
+pub fn fault(name: &str) -> Option<&'static FaultKind> {
     faults().find(|it| it.info.name == name)
 }
 
-pub(crate) fn bugs() -> Vec<PlantedBug> {
+pub fn bugs() -> Vec<PlantedBug> {
     read().bugs.clone()
 }

@@ -1,7 +1,7 @@
 //! Draws the schedule of faults from the suite and the seed.
 //!
 //! Each entry of the suite is scheduled independently, once or repeatedly
-//! ([`Pace`](crate::plan::fault::Pace)). Every fault ends before the faults phase does, so every
+//! ([`Pace`](crate::fault::Pace)). Every fault ends before the faults phase does, so every
 //! schedule ends with a healed cluster. Each entry draws from a random stream of its own, so adding
 //! an entry does not move the faults of the others.
 //!
@@ -16,16 +16,15 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-
-use crate::plan::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
-use crate::plan::scenario::ScenarioStep;
-use crate::plan::seed::Seed;
-use crate::plan::suite::Suite;
+use crate::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
+use crate::scenario::ScenarioStep;
+use crate::seed::Seed;
+use crate::suite::Suite;
 
 /// How often the faults of one entry are drawn anew if no nodes are free.
 const DRAWS: usize = 20;
@@ -67,7 +66,7 @@ impl PlannedFault {
     }
 
     /// Whether its nodes, or those of its steps, depend on the leader.
-    pub(crate) fn needs_leader(&self) -> bool {
+    pub fn needs_leader(&self) -> bool {
         self.leader.is_some()
             || self.act.scenario().is_some_and(|it| it.steps.iter().any(ScenarioStep::needs_leader))
     }
@@ -80,7 +79,7 @@ impl PlannedFault {
 
 /// Returns the faults of a run ordered by begin, and the indices of entries that could not be
 /// placed because other faults held their nodes during the whole phase.
-pub(crate) fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
+pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
     let mut chosen = chosen(suite, seed);
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
@@ -150,40 +149,4 @@ fn chosen(suite: &Suite, seed: Seed) -> Vec<(usize, f64)> {
         .filter(|&(spec, is_in, _)| is_in || spec == surely)
         .map(|(spec, _, haste)| (spec, haste))
         .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::plan::suite::EMBEDDED;
-
-    #[test]
-    fn a_swarm_has_another_part_of_its_faults_with_each_seed_and_never_none() {
-        let mut suite =
-            Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
-        suite.swarm = true;
-        let kinds = |seed| -> BTreeSet<usize> {
-            draw(&suite, Seed(seed)).0.iter().map(|fault| fault.spec).collect()
-        };
-        let parts: BTreeSet<BTreeSet<usize>> = (0..100).map(kinds).collect();
-        assert_eq!(parts.len(), 7, "all 7 non-empty subsets of 3 faults must be drawn: {parts:?}");
-    }
-
-    #[test]
-    fn an_entry_without_free_nodes_is_reported() {
-        let smoke = EMBEDDED[0].text;
-        let (above, _) = smoke.split_once("faults:\n").expect("it has faults");
-        let pauses = "  - pause: { nodes: [n1], at: 1s, lasting: 9s }\n";
-        let with = |kill: &str| {
-            let text = format!(
-                "{above}faults:\n{pauses}  - kill: {{ nodes: [n1], {kill}, lasting: 1s }}\n"
-            );
-            draw(&Suite::parse("taken", &text).expect("a suite"), Seed(1)).1
-        };
-        assert_eq!(with("at: 2s"), [1]);
-        assert!(with("at: 12s").is_empty());
-        assert!(with("every: 8s").is_empty(), "a later kill must find its node free");
-    }
 }

@@ -9,7 +9,8 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use checker::{Event, Function, Kind, Process, Value};
@@ -17,7 +18,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 use serde::{Deserialize, Serialize};
 use workloads::{Generator, Invocation};
 
-use crate::plan::Plan;
+use crate::Plan;
 
 /// One operation of a script.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -45,7 +46,7 @@ pub struct Line {
 
 /// The remaining operations of each worker, as a generator. Workers are numbered copy by copy.
 #[derive(Debug)]
-pub(crate) struct Script {
+pub struct Script {
     /// Remaining operations by worker.
     lines: Vec<VecDeque<Invocation>>,
     /// Number of ended operations by copy.
@@ -54,7 +55,7 @@ pub(crate) struct Script {
 
 impl Script {
     /// Returns the script of `plan`, or `None` if generators draw the operations.
-    pub(crate) fn of(plan: &Plan) -> Option<Script> {
+    pub fn of(plan: &Plan) -> Option<Script> {
         if plan.script.is_empty() {
             return None;
         }
@@ -73,7 +74,7 @@ impl Script {
     }
 
     /// Returns the counter of ended operations of the copy to which `worker` belongs.
-    pub(crate) fn ended(&self, worker: u32) -> Arc<AtomicU64> {
+    pub fn ended(&self, worker: u32) -> Arc<AtomicU64> {
         let clients = self.lines.len() / self.ended.len();
         self.ended[worker as usize / clients].clone()
     }
@@ -88,37 +89,5 @@ impl Generator for Script {
         if let (Process::Client(process), false) = (&event.process, event.kind == Kind::Invoke) {
             self.ended(process % self.lines.len() as u32).fetch_add(1, Relaxed);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::PlannedClient;
-    use crate::plan::suite::{EMBEDDED, Suite};
-
-    #[test]
-    fn each_worker_has_its_own_lines_in_their_order_and_each_copy_its_keys() {
-        let text = "
-- { at: 10ms, client: 0, f: write, key: 'r:1', value: 5 }
-- { at: 20ms, after: 1, client: 1, f: read, key: 'r:1' }
-- { at: 30ms, client: 0, f: read, key: 'r:2' }";
-        let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
-        let client = |client| PlannedClient { client, workload: 0, nodes: vec!["n1".to_owned()] };
-        let plan = Plan {
-            script: serde_yaml::from_str(text).expect("three lines"),
-            copies: 2,
-            clients: vec![client(0), client(1)],
-            ..Plan::resolve(suite, 1)
-        };
-        let mut script = Script::of(&plan).expect("it has one");
-        let mut next = |worker| script.next(worker).map(|it| format!("{:?} {}", it.f, it.key));
-        assert_eq!(
-            [next(0), next(0), next(0)],
-            [Some("Write r:1".into()), Some("Read r:2".into()), None]
-        );
-        assert_eq!(next(1).as_deref(), Some("Read r:1"));
-        assert_eq!(next(3).as_deref(), Some("Read r:1.1"));
-        assert_eq!(next(4), None);
     }
 }

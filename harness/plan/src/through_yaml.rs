@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 /// Parses a value whose type spells its enums itself, as a whole suite does.
-pub(crate) fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
+pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     // JSON in printable ASCII is YAML already, and is much faster to write.
     let json = value.to_string();
     let text = if json.is_ascii() && !json.contains('\x7f') {
@@ -22,24 +22,21 @@ pub(crate) fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     result.map_err(|error| super::suite::parser_error::split(&error).0)
 }
 
-pub(crate) fn serialize<S: Serializer>(
-    value: &impl Serialize,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
+pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     super::references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))
         .map_err(S::Error::custom)?
         .serialize(serializer)
 }
 
-pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+pub fn deserialize<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     convert(&Value::deserialize(deserializer)?).map_err(D::Error::custom)
 }
 
 /// Parses a part of a suite, such as the fault `{"kill": {…}}`.
-pub(crate) fn parse_entry<T: DeserializeOwned>(entry: &Value) -> Result<T, String> {
+pub fn parse_entry<T: DeserializeOwned>(entry: &Value) -> Result<T, String> {
     #[derive(Deserialize)]
     #[serde(transparent, bound = "T: DeserializeOwned")]
     struct Entry<T>(#[serde(with = "serde_yaml::with::singleton_map_recursive")] T);

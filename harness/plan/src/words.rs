@@ -9,24 +9,24 @@ use serde::Deserializer;
 use serde::de::{self, DeserializeOwned, IntoDeserializer as _, Visitor};
 
 /// Parses a duration such as `500ms`, `30s` or `2m`.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub fn duration(text: &str) -> Result<Duration, String> {
     let read = text.parse::<jiff::SignedDuration>().ok();
     read.and_then(|found| Duration::try_from(found).ok())
         .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
 }
 
 /// Parses a duration on the command line, where a number alone is seconds.
-pub(crate) fn duration_or_seconds(text: &str) -> Result<Duration, String> {
+pub fn duration_or_seconds(text: &str) -> Result<Duration, String> {
     text.parse::<u32>().map(|it| Duration::from_secs(it.into())).or_else(|_| duration(text))
 }
 
 /// Parses the name that a setting has in suites.
-pub(crate) fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
+pub fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
     T::deserialize(name.into_deserializer())
 }
 
 /// Deserializes a word or number with the parser of `T`. It parses inside the visitor, so that an error has its line.
-pub(crate) fn parsed<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
+pub fn parsed<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
 where
     D: Deserializer<'de>,
     T: FromStr<Err = String> + Into<Field>,

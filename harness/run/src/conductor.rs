@@ -3,30 +3,29 @@
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::{MarkHits, Marks};
+use cluster::off_disk::find_late_recovery;
+use cluster::{Cluster, marks};
 use results::events::Journal;
 use workloads::{Invocation, RunHooks, Workload};
 
-use crate::cluster::off_disk::find_late_recovery;
-use crate::cluster::{Cluster, marks};
-use crate::run::clients::worker::{complete, invoked};
-use crate::run::clients::workers::setup_operations;
-use crate::run::final_reads::read_final_state;
-use crate::run::history::log_patterns::search_logs;
-use crate::run::probes::probe_service;
-use crate::run::quiesce::await_quiescence;
-use crate::run::quiesce::slow_start::await_answers;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::crash_loops::await_stable_nodes;
-use crate::run::supervisor::leader_changes::LeaderChanges;
-use crate::run::supervisor::machine_load::MachineLoad;
-use crate::run::supervisor::ready_nodes::await_ready_nodes;
-use crate::run::supervisor::{assertions, idle_replicas};
-use crate::run::timeline::container_workloads::ContainerWorkloads;
-use crate::run::timeline::run_timeline;
+use crate::clients::worker::{complete, invoked};
+use crate::clients::workers::setup_operations;
+use crate::final_reads::read_final_state;
+use crate::history::log_patterns::search_logs;
+use crate::probes::probe_service;
+use crate::quiesce::await_quiescence;
+use crate::quiesce::slow_start::await_answers;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::crash_loops::await_stable_nodes;
+use crate::supervisor::leader_changes::LeaderChanges;
+use crate::supervisor::machine_load::MachineLoad;
+use crate::supervisor::ready_nodes::await_ready_nodes;
+use crate::supervisor::{Supervisor, assertions, idle_replicas};
+use crate::timeline::container_workloads::ContainerWorkloads;
+use crate::timeline::run_timeline;
 
 /// Holds what outlives the phases.
-pub(crate) struct Conductor<'r> {
+pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
     machine: MachineLoad,
     leaders: LeaderChanges,
@@ -35,7 +34,7 @@ pub(crate) struct Conductor<'r> {
 }
 
 impl<'r> Conductor<'r> {
-    pub(crate) fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
+    pub fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
         Conductor {
             supervisor: Supervisor::new(run, cluster),
             machine: MachineLoad::watch(),
@@ -44,7 +43,7 @@ impl<'r> Conductor<'r> {
         }
     }
 
-    pub(crate) async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
+    pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.settles() {
@@ -111,14 +110,14 @@ impl<'r> Conductor<'r> {
     }
 
     /// Awaits `work` after the phases, and records the crashes meanwhile.
-    pub(crate) async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+    pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let output = self.supervisor.cluster.supervising(work).await?;
         self.supervisor.record_crashes()?;
         Ok(output)
     }
 
     /// Stops the cluster, and completes the history with assertions and coverage marks.
-    pub(crate) async fn stop(mut self, scrapers: marks::Scrapers) -> Result<()> {
+    pub async fn stop(mut self, scrapers: marks::Scrapers) -> Result<()> {
         let run = self.supervisor.run;
         run.progress.phase("stopping");
         let counters = scrapers.finish().await;

@@ -6,15 +6,13 @@ use checker::notes::{
     Assertions, CommandExit, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _,
 };
 use checker::{Budget, Checker, Finding, History, Reason};
+use plan::{Plan, checkable_promises, configuration};
 use workloads::CheckerCommand;
 
-use crate::plan::Plan;
-use crate::plan::checkable_promises;
-use crate::plan::configuration;
-use crate::run::clients::local_reads;
-use crate::run::evidence;
-use crate::run::final_reads::unconfirmed::withdraw_unconfirmed_losses;
-pub use crate::run::history::notes::read_history;
+use crate::clients::local_reads;
+use crate::evidence;
+use crate::final_reads::unconfirmed::withdraw_unconfirmed_losses;
+pub use crate::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
 ///
@@ -78,17 +76,17 @@ fn unfinished_reads(history: &History) -> Option<Finding> {
 }
 
 /// Returns the checker commands that `plan` names.
-pub(crate) fn commands(plan: &Plan) -> Vec<CheckerCommand> {
+pub fn commands(plan: &Plan) -> Vec<CheckerCommand> {
     plan.suite.workloads.iter().flat_map(|load| load.workload.checker_commands()).collect()
 }
 
 /// Runs the checker commands of a plan that the user trusts. `file` holds `history`.
-pub(crate) fn run_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
+pub fn run_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
     commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
 /// Checks a run with its checker commands, which it runs unless `known` has their findings.
-pub(crate) fn check_with_commands(
+pub fn check_with_commands(
     plan: &Plan,
     known: Option<&[Finding]>,
     history: &History,
@@ -113,9 +111,9 @@ pub(crate) fn check_with_commands(
 #[cfg(test)]
 mod tests {
     use checker::Verdict;
+    use plan::suite::{EMBEDDED, Embedded, Suite};
 
     use super::*;
-    use crate::plan::suite::{EMBEDDED, Embedded, Suite};
 
     /// Returns the verdict on two planned faults, if the nemesis recorded their ends like this.
     fn faults(ends: [&str; 2]) -> Verdict {

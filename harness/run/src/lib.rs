@@ -23,44 +23,43 @@
 //! probes              whether the cluster serves at the end
 //! ```
 
-pub(crate) mod bench;
 pub mod clients;
-mod conductor;
-pub(crate) mod evidence;
+pub mod conductor;
+pub mod evidence;
 pub mod final_reads;
 mod full_disk;
 pub mod history;
 pub mod judge;
 mod lost_host;
 pub mod nemesis;
-pub(crate) mod pipeline;
+pub mod pipeline;
 mod probes;
 pub mod progress;
 pub mod quiesce;
-pub(crate) mod supervisor;
-mod timeline;
+pub mod supervisor;
+pub mod timeline;
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use cluster::quiescence::quiesce;
+use cluster::space::DiskFull;
+use cluster::{Cluster, marks};
+use plan::Plan;
+use plan::targets::Capability;
 use results::RunDirectory;
 use results::events::Journal;
 use sandbox::disk;
 
-use crate::cluster::quiescence::quiesce;
-use crate::cluster::space::DiskFull;
-use crate::cluster::{Cluster, marks};
-use crate::plan::Plan;
-use crate::plan::targets::Capability;
-use crate::run::clients::Clients;
-use crate::run::conductor::Conductor;
-use crate::run::evidence::service_log::ServiceLog;
-use crate::run::history::clock::Clock;
-use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::control::Session;
-use crate::run::progress::Progress;
-use crate::run::supervisor::context::RunContext;
-use crate::run::timeline::container_workloads::ContainerWorkloads;
+use crate::clients::Clients;
+use crate::conductor::Conductor;
+use crate::evidence::service_log::ServiceLog;
+use crate::history::clock::Clock;
+use crate::history::recorder::Recorder;
+use crate::nemesis::control::Session;
+use crate::progress::Progress;
+use crate::supervisor::context::RunContext;
+use crate::timeline::container_workloads::ContainerWorkloads;
 
 /// Interval between two checks of the conductor.
 const GLANCE: Duration = Duration::from_millis(50);
@@ -110,7 +109,11 @@ async fn start_and_conduct(
     result
 }
 
-fn start_journal(plan: &Plan, directory: &RunDirectory, cluster: &mut Cluster) -> Result<Journal> {
+pub fn start_journal(
+    plan: &Plan,
+    directory: &RunDirectory,
+    cluster: &mut Cluster,
+) -> Result<Journal> {
     let journal =
         Journal::create(directory, &[plan.suite.node_names(), plan.suite.support_names()].concat());
     let journal =
@@ -164,7 +167,7 @@ async fn conduct(
 }
 
 /// Waits until the cluster serves clients.
-async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
+pub async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
     if let Err(error) = cluster.supervising(cluster.caught_up()).await? {
         cluster.check_exits()?;
         return Err(error);
@@ -184,3 +187,7 @@ async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
 fn owned(keys: &[&str]) -> Vec<String> {
     keys.iter().map(|&key| key.to_owned()).collect()
 }
+
+// Fills the registry, so that tests can parse suites.
+#[cfg(test)]
+use harness as _;

@@ -11,9 +11,9 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use checker::Event;
 use checker::notes::{Assertions, Crash, ElectionTimeout, RunNote as _, Starved};
+use cluster::hosts::Agent;
 
-use crate::cluster::hosts::Agent;
-use crate::run::progress::Progress;
+use crate::progress::Progress;
 
 /// A host that shuts down may end its node this long before its agent.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
@@ -84,12 +84,12 @@ impl HostFailure {
 #[cfg(test)]
 mod tests {
     use checker::{Budget, Verdict};
+    use plan::Plan;
+    use plan::suite::{Embedded, Suite};
 
     use super::*;
-    use crate::plan::Plan;
-    use crate::plan::suite::{Embedded, Suite};
-    use crate::run::history::notes::read_history;
-    use crate::run::judge::judge_run;
+    use crate::history::notes::read_history;
+    use crate::judge::judge_run;
 
     const HISTORY: &str = r#"{"time":1,"process":"nemesis","type":"info","f":"phase","value":{"phase":"faults"}}
 {"time":1000000000,"process":0,"type":"invoke","f":"write","key":"register:0","value":1,"node":"n1"}

@@ -9,25 +9,24 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::Result;
+use batch::executor::{Executor, Exit};
+use batch::subject::Subject;
+use batch::{Seeds, kinds};
 use checker::Verdict;
 use itertools::{Itertools as _, iproduct};
 
-use super::executor::{Executor, Exit};
-use super::subject::Subject;
-use super::{Seeds, kinds};
-
 /// The results of the runs of one build.
 #[derive(Default)]
-pub(crate) struct BuildResult {
+pub struct BuildResult {
     verdicts: Vec<Verdict>,
     anomalies: BTreeSet<checker::Signature>,
     /// The error of each run that gave no verdict.
-    pub(crate) errors: Vec<anyhow::Error>,
+    pub errors: Vec<anyhow::Error>,
 }
 
 impl BuildResult {
     /// Runs `build` so many `times` with each seed, below `home`. Fails only if `executor` stops.
-    pub(crate) fn of(
+    pub fn of(
         build: &Subject,
         seeds: Seeds,
         times: u8,
@@ -52,7 +51,7 @@ impl BuildResult {
     }
 
     /// Returns `Invalid` if any run was, and `Valid` only if all runs completed and most were valid.
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         let is_decided =
             self.errors.is_empty() && self.count(Verdict::Unknown) * 2 < self.verdicts.len();
         let gap = (!is_decided)
@@ -82,7 +81,7 @@ impl fmt::Display for BuildResult {
 /// Returns the indices of the builds that may be the first bad one: a bad build, and the skipped ones before it.
 ///
 /// *Requires* that build 0 is good, that build `bad` is bad, and that all builds after a bad one are bad.
-pub(crate) fn first_bad<E>(
+pub fn first_bad<E>(
     mut bad: usize,
     mut test: impl FnMut(usize) -> Result<Verdict, E>,
 ) -> Result<RangeInclusive<usize>, E> {

@@ -5,6 +5,7 @@
 
 use std::panic::catch_unwind;
 
+use bundled::node_hooks::NodeHooks;
 use clap::error::ErrorKind::{InvalidSubcommand, InvalidValue, UnknownArgument};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use sandbox::isolation::container;
@@ -22,7 +23,6 @@ use crate::commands::testing::{check, crash_points, explore, merge, run};
 use crate::output::console::{self, print_error};
 use crate::output::failure::failure_text;
 use crate::output::{github, help, invocation, result};
-use crate::targets::bundled::node_hooks::NodeHooks;
 
 /// Jepsen-style testing: run a cluster under faults and check its history
 #[derive(Debug, Parser)]

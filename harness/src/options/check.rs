@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use clap::Args;
-
-use crate::plan::words::duration_or_seconds;
-use crate::run::pipeline::TimeBudget;
+use plan::words::duration_or_seconds;
+use run::pipeline::TimeBudget;
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);
 

@@ -1,13 +1,13 @@
 //! The sandbox in which `crash-points` and `replay` check crash states.
 
+use cluster::network_mode::NetworkMode;
 use crash::UsageError;
+use plan::Plan;
+use plan::references::require_secrets;
+use run::pipeline::setup;
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::output::terminal::Terminal;
-use crate::plan::Plan;
-use crate::plan::references::require_secrets;
-use crate::run::pipeline::setup;
 
 /// Returns the failure for an error of a search or of a crash state.
 pub(crate) fn failure(error: anyhow::Error) -> Failure {

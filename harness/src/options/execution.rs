@@ -4,17 +4,17 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use anyhow::Result;
+use batch::Seeds;
+use batch::executor::{Executor, Stop};
 use checker::Verdict;
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::words::duration_or_seconds;
 use store_cli::Failure;
 
 use super::check::CheckerOptions;
-use crate::cluster::network_mode::NetworkMode;
 use crate::output::console::print_error;
 use crate::output::failure::exit_code;
-use crate::plan::words::duration_or_seconds;
-use crate::trials::Seeds;
-use crate::trials::executor::{Executor, Stop};
 
 /// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
 const GRACE: Duration = Duration::from_secs(30);

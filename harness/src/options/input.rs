@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use bench::definition::Benchmark;
+use plan::Plan;
+use plan::suite::variables::Values;
+use plan::suite::{Embedded, Suite, SuiteError, store_options};
 use rand::TryRng;
 use store_cli::Failure;
 
 use super::compose;
-use crate::plan::Plan;
-use crate::plan::bench::Benchmark;
-use crate::plan::suite::variables::Values;
-use crate::plan::suite::{Embedded, Suite, SuiteError, store_options};
 
 /// Returns the text of an embedded suite or of a file.
 pub(crate) fn suite_text(name: &str) -> Result<String> {
@@ -51,7 +51,7 @@ pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Fail
     let text = embedded
         .map_or_else(|| decoding::read_text(Path::new(name)), Ok)
         .with_context(|| {
-            let known: Vec<&str> = crate::plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
+            let known: Vec<&str> = plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
             format!(
                 "failed to read the suite {name} (a file, or one of the embedded suites: {})",
                 known.join(", ")

@@ -1,12 +1,11 @@
 //! Refuses suites that cannot run with the options of a command, before anything is started.
 
 use anyhow::anyhow;
+use cluster::network_mode::NetworkMode;
+use plan::references::require_secrets;
+use plan::suite::Suite;
 use store_cli::Failure;
 use vm::Tools;
-
-use crate::cluster::network_mode::NetworkMode;
-use crate::plan::references::require_secrets;
-use crate::plan::suite::Suite;
 
 /// Refuses missing secrets, a network mode or captures for nodes that run on hosts, and a planted bug that this build lacks.
 pub(crate) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Failure> {

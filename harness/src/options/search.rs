@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use batch::seed_search::Search;
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::words::duration_or_seconds;
 use store_cli::Failure;
 
 use super::execution::ExecutorOptions;
-use crate::cluster::network_mode::NetworkMode;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::words::duration_or_seconds;
-use crate::trials::search::Search;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]

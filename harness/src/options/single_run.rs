@@ -4,28 +4,26 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use batch::executor::is_child;
+use batch::recording;
 use checker::Verdict;
+use cluster::network_mode::NetworkMode;
+use plan::Plan;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
+use run::pipeline::Pipeline;
+use run::progress::Progress;
 use store_cli::Failure;
 use vm::Ending;
 
 use super::check::CheckerOptions;
-use crate::cluster::network_mode::NetworkMode;
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::Reporter;
 use crate::output::terminal::{Terminal, print_header, print_verdict};
-use crate::plan::Plan;
-use crate::run::pipeline::Pipeline;
-use crate::run::progress::Progress;
-use crate::trials::executor::is_child;
-use crate::trials::recording;
 
 pub(crate) fn plan_text(plan: &Plan) -> Result<String, Failure> {
-    crate::plan::references::to_yaml(plan)
-        .context("failed to write the plan")
-        .map_err(Failure::harness)
+    plan::references::to_yaml(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
 /// Creates the directory of a run that starts now, with its plan.

@@ -2,10 +2,10 @@
 
 use clap::Args;
 use itertools::Itertools as _;
+use plan::suite::variables::Values;
 use results::shell_word;
 
 use crate::output::invocation::assignment;
-use crate::plan::suite::variables::Values;
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct VariableOptions {

@@ -8,9 +8,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use anstream::{AutoStream, ColorChoice};
 use anyhow::Context;
 use results::{Style, printable};
+use run::progress::status_line;
 use store_cli::Failure;
-
-use crate::run::progress::status_line;
 
 /// Whether standard output is for JSON alone.
 static IS_RESERVED: AtomicBool = AtomicBool::new(false);

@@ -1,10 +1,9 @@
 //! How a command ends: the exit code of a verdict, or the message of a failure.
 
 use checker::Verdict;
+use plan::suite::SuiteError;
+use run::pipeline::without_repeated_causes;
 use store_cli::Failure;
-
-use crate::plan::suite::SuiteError;
-use crate::run::pipeline::without_repeated_causes;
 
 /// Returns the message that `failure` prints.
 pub(crate) fn failure_text(failure: &Failure) -> String {

@@ -7,15 +7,15 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
 
+use batch::executor::is_child;
+use plan::suite::{Embedded, SuiteError};
 use results::batch::{Report, Run};
 use results::{Annotation, Severity};
+use run::progress::status_line;
 use store_cli::Failure;
 
 use super::console::print_error;
 use super::failure::failure_text;
-use crate::plan::suite::{Embedded, SuiteError};
-use crate::run::progress::status_line;
-use crate::trials::executor::is_child;
 
 /// GitHub drops the whole summary of a step if it is larger.
 const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;

@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use clap::Command;
+use plan::fault::FaultKind;
+use plan::registry;
 
 use super::console::style;
-use crate::plan::fault::FaultKind;
-use crate::plan::registry;
 
 /// Width of the column of names in lists of faults.
 pub(crate) const FAULT_NAME_WIDTH: usize = 17;

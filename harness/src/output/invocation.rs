@@ -3,11 +3,11 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use batch::runs::without_results;
 use itertools::Itertools as _;
 use results::shell_word;
 
 use super::profile::IS_OPTIMIZED;
-use crate::trials::batch::without_results;
 
 /// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
 pub(crate) fn command_line() -> String {

@@ -1,13 +1,13 @@
 //! Shows a single run on the terminal: its header, its messages and its verdict.
 
 use checker::Finding;
+use plan::Plan;
 use results::{RunDirectory, Summary};
+use run::pipeline::RunObserver;
+use run::progress::status_line;
 use store_cli::Failure;
 
 use super::console::{print_error, print_text, style};
-use crate::plan::Plan;
-use crate::run::pipeline::RunObserver;
-use crate::run::progress::status_line;
 
 /// Prints the messages of a run to standard error.
 pub(crate) struct Terminal;

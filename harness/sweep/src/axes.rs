@@ -3,13 +3,12 @@
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
+use plan::words::named;
 use serde_json::{Value, json};
-use settings::Policy;
-use settings::Quorum;
+use settings::{Policy, Quorum};
 use workloads::Protocol;
 
 use super::table::{Row, Table};
-use crate::plan::words::named;
 
 /// How long the bundled store tries to reach a quorum, and how long a client of any server waits.
 const QUORUM_TIMEOUT: &str = "200ms";
@@ -21,7 +20,7 @@ const RATE_OF_TARGETS: u32 = 500;
 /// The settings to combine.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Configurations (lists are separated by commas)")]
-pub(crate) struct Axes {
+pub struct Axes {
     /// Replicas of each key
     #[arg(short, long, value_delimiter = ',', default_value = "3", value_parser = value_parser!(u8).range(1..))]
     n: Vec<u8>,
@@ -56,7 +55,7 @@ pub(crate) struct Axes {
 
 impl Axes {
     /// Returns a table with a row for each combination. Of several N, each gets the R and W that it allows.
-    pub(crate) fn table(&self) -> Result<Table> {
+    pub fn table(&self) -> Result<Table> {
         let rows = match &self.target {
             Some(target) => self.of_target(target)?,
             None => self.of_store()?,

@@ -6,12 +6,11 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use indexmap::IndexMap;
+use plan::fault::FaultSpec;
+use plan::suite::Phases;
+use plan::targets::{Capability, ResolvedTarget};
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
-
-use crate::plan::fault::FaultSpec;
-use crate::plan::suite::Phases;
-use crate::plan::targets::{Capability, ResolvedTarget};
 
 /// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
 /// that were due during the fault have been sent or shed before clients stop.
@@ -36,7 +35,7 @@ pub(super) struct Column {
 
 /// A predefined fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Fault {
+pub enum Fault {
     /// No fault
     None,
     /// The network is partitioned into a majority and a minority
@@ -57,11 +56,11 @@ pub(crate) enum Fault {
 }
 
 /// The ready-made columns that the user asked for.
-pub(crate) struct Faults {
+pub struct Faults {
     /// Empty: the usual ones, unless the table has columns of its own.
-    pub(crate) kinds: Vec<Fault>,
+    pub kinds: Vec<Fault>,
     /// `None`: as long as the servers need to react.
-    pub(crate) lasting: Option<Duration>,
+    pub lasting: Option<Duration>,
 }
 
 impl Faults {

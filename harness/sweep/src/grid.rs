@@ -4,40 +4,40 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
+use batch::write_text;
 use itertools::Itertools as _;
+use plan::suite::Suite;
+use plan::suite::store_options::to_yaml_without_ignored;
+use plan::targets::Capability;
 use results::sweep::{Expected, Heading};
 use settings::Policy;
 
 use super::prediction::Prediction;
 use super::{Fault, theory};
-use crate::plan::suite::Suite;
-use crate::plan::suite::store_options::to_yaml_without_ignored;
-use crate::plan::targets::Capability;
-use crate::trials::write_text;
 
 /// The longest part of a directory's name that a row or column gives.
 const SLUG_MAX: usize = 60;
 
 /// Cells row by row, with their headings.
 #[derive(Debug, Default)]
-pub(crate) struct Grid {
-    pub(crate) configurations: Vec<Heading>,
-    pub(crate) faults: Vec<Heading>,
-    pub(crate) cells: Vec<Cell>,
+pub struct Grid {
+    pub configurations: Vec<Heading>,
+    pub faults: Vec<Heading>,
+    pub cells: Vec<Cell>,
     /// How long the servers take to notice a fault. Zero if that is not known.
     pub(crate) detection: Duration,
 }
 
 /// One configuration under one fault.
 #[derive(Debug)]
-pub(crate) struct Cell {
-    pub(crate) configuration: String,
-    pub(crate) fault: String,
-    pub(crate) suite: Suite,
+pub struct Cell {
+    pub configuration: String,
+    pub fault: String,
+    pub suite: Suite,
     /// `None` for the user's own faults, to which the rules of [`theory`] do not apply.
     pub(super) ready_made: Option<Fault>,
     /// The predictions of a table file, or of the built-in table where [`theory`] has none.
-    pub(crate) predictions: Vec<Prediction>,
+    pub predictions: Vec<Prediction>,
     /// How long the servers need before their latencies count.
     pub(super) warm_up: Duration,
 }
@@ -67,7 +67,7 @@ impl Grid {
     }
 
     /// Names the policies of the bundled store that the cells measure. Empty for other targets.
-    pub(crate) fn describe_policies(&self) -> String {
+    pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
         let suites = suites.filter(|it| it.cluster.supports(Capability::Placement));
         let keyspaces = suites.flat_map(|suite| {
@@ -93,7 +93,7 @@ impl Grid {
 
 impl Cell {
     /// Returns the row and the column as users see them.
-    pub(crate) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         format!("{}, {}", self.configuration, self.fault)
     }
 

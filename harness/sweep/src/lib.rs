@@ -13,7 +13,7 @@ mod axes;
 mod dynamo;
 mod faults;
 mod grid;
-pub(crate) mod matrix;
+pub mod matrix;
 mod prediction;
 mod table;
 mod tally;
@@ -26,44 +26,44 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use batch::executor::Executor;
+use batch::{Outcome, Seeds};
 use checker::History;
 use itertools::Itertools as _;
+use plan::Plan;
 use results::sweep::{Samples, Sweep};
+use run::judge::read_history;
 
-pub(crate) use self::axes::Axes;
-pub(crate) use self::dynamo::{DynamoTable, Subject};
-pub(crate) use self::faults::{Fault, Faults};
-pub(crate) use self::grid::{Cell, Grid};
-pub(crate) use self::table::Table;
-pub(crate) use self::tally::Tally;
-pub(crate) use self::vary::{Variation, vary};
-use crate::plan::Plan;
-use crate::run::judge::read_history;
-use crate::trials::executor::Executor;
-use crate::trials::{Outcome, Seeds};
+pub use self::axes::Axes;
+pub use self::dynamo::{DynamoTable, Subject};
+pub use self::faults::{Fault, Faults};
+pub use self::grid::{Cell, Grid};
+pub use self::table::Table;
+pub use self::tally::Tally;
+pub use self::vary::{Variation, vary};
 
 /// How a sweep is carried out.
-pub(crate) struct Runner {
+pub struct Runner {
     /// The seeds with which each cell is run.
-    pub(crate) seeds: Seeds,
+    pub seeds: Seeds,
     /// The directory of the sweep.
-    pub(crate) home: PathBuf,
-    pub(crate) executor: Executor,
+    pub home: PathBuf,
+    pub executor: Executor,
     /// The command that repeats the sweep.
-    pub(crate) repeat: String,
+    pub repeat: String,
 }
 
 /// The results of the runs that ended.
-pub(crate) struct Measurements {
-    pub(crate) sweep: Sweep,
+pub struct Measurements {
+    pub sweep: Sweep,
     /// The samples of each cell of `sweep`.
-    pub(crate) samples: Vec<Samples>,
+    pub samples: Vec<Samples>,
 }
 
 impl Runner {
     /// Runs all cells, and calls `report` with a line for each run. Returns the results, and whether all runs could be
     /// made: those before a failure or a signal are not lost.
-    pub(crate) fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
+    pub fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
         let started = jiff::Timestamp::now();
         let begun = Instant::now();
         let mut tallies = grid.cells.iter().map(Tally::new).collect_vec();
@@ -135,3 +135,7 @@ fn minutes(left: Duration) -> String {
         minutes => format!("; {minutes} min left"),
     }
 }
+
+// Fills the registry, so that tests can parse suites.
+#[cfg(test)]
+use harness as _;

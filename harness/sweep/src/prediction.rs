@@ -14,7 +14,7 @@ const SIMILAR_MARKS: [char; 12] = ['✔', '✅', '☑', '√', '🗸', '✘', '�
 
 /// The prediction for one property, or for all.
 #[derive(Clone, Debug)]
-pub(crate) struct Prediction {
+pub struct Prediction {
     /// The file's name for the property. Empty: all properties.
     pub(super) property: String,
     /// The checkers that report its violation.
@@ -38,7 +38,7 @@ impl Prediction {
 /// Parses a cell whose suite runs the checkers `available`. `names` maps names of properties to checkers.
 ///
 /// *Errors* are messages for the author of the table.
-pub(super) fn parse(
+pub(crate) fn parse(
     cell: &str,
     names: &BTreeMap<String, String>,
     available: &[String],

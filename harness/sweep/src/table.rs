@@ -6,20 +6,20 @@ use anyhow::{Result, anyhow};
 use checker::Budget;
 use indexmap::IndexMap;
 use itertools::Itertools as _;
+use plan::suite::{
+    ClusterSpec, Load, Step, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
+};
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
 use super::faults::{Column, Fault, Faults};
 use super::grid::{Cell, Grid, heading};
 use super::prediction::{self, Prediction};
-use crate::plan::suite::{
-    ClusterSpec, Load, Step, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
-};
 
 /// Configurations and faults, in the order in which the user gave them.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Table {
+pub struct Table {
     rows: IndexMap<String, Row>,
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     columns: IndexMap<String, Column>,
@@ -53,13 +53,13 @@ impl Table {
     }
 
     /// Parses `text`. `name` is the file name shown in errors.
-    pub(crate) fn parse(name: &str, text: &str) -> Result<Table, SuiteError> {
+    pub fn parse(name: &str, text: &str) -> Result<Table, SuiteError> {
         let table: Table = yaml::parse(text).map_err(|it| SuiteError::syntax(name, text, &it))?;
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }
 
     /// Returns a cell for each row under each of the table's own columns and of `faults`.
-    pub(crate) fn compose(&self, faults: &Faults) -> Result<Grid> {
+    pub fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
             return Err(self.located(ValidationError::at(steps!["rows"], "names no configuration")));
         }
@@ -78,7 +78,7 @@ impl Table {
     }
 
     /// Returns the cells that the key `table` lists, in its order.
-    pub(crate) fn compose_predicted(&self) -> Result<Grid> {
+    pub fn compose_predicted(&self) -> Result<Grid> {
         self.predicted_cells().map_err(|it| self.located(it))
     }
 
@@ -115,7 +115,7 @@ impl Table {
     }
 
     fn parse_cell(&self, text: Option<&str>, suite: &Suite) -> Result<Vec<Prediction>, String> {
-        let checkers = crate::plan::promises(suite, &Budget::default());
+        let checkers = plan::promises(suite, &Budget::default());
         let names = checkers.iter().map(|it| it.name().to_owned()).sorted().dedup().collect_vec();
         prediction::parse(text.unwrap_or_default(), &self.properties, &names)
     }
@@ -208,7 +208,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns the grid that these options give with `kinds` of faults.
-    pub(in crate::trials::sweep) fn grid(options: &str, kinds: &[Fault]) -> Result<Grid> {
+    pub(crate) fn grid(options: &str, kinds: &[Fault]) -> Result<Grid> {
         #[derive(Parser)]
         struct Line {
             #[command(flatten)]

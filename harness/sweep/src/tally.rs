@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use batch::Outcome;
 use checker::{Finding, Undecided, Verdict};
 use itertools::Itertools as _;
 use results::sweep::{self, Expected, PropertyVerdict, Samples};
 
 use super::grid::Cell;
 use super::theory;
-use crate::trials::Outcome;
 
 /// The checkers that say whether a keyspace was tested, which is no property of the database.
 const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
@@ -21,9 +21,9 @@ const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
 const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
-pub(crate) struct Tally<'c> {
-    pub(crate) cell: &'c Cell,
-    pub(crate) took: Duration,
+pub struct Tally<'c> {
+    pub cell: &'c Cell,
+    pub took: Duration,
     /// The runs by seed.
     pub(super) runs: BTreeMap<u64, Run>,
 }
@@ -44,7 +44,7 @@ impl<'c> Tally<'c> {
         self.runs.insert(seed, run);
     }
 
-    pub(crate) fn run_count(&self) -> u64 {
+    pub fn run_count(&self) -> u64 {
         self.runs.len() as u64
     }
 
@@ -191,7 +191,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns the outcome of a run of four seconds with these verdicts.
-    pub(in crate::trials::sweep) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
+    pub(crate) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
         let finding = |&(checker, verdict): &(&str, Verdict)| {
             let keyspace = (!["faults", CRASHES].contains(&checker)).then_some("register");
             let finding = serde_json::json!({ "checker": checker, "keyspace": keyspace, "verdict": verdict, "summary": "" });

@@ -5,13 +5,12 @@
 //! may write, so there each operation needs the larger of R and W.
 
 use checker::pbs::PartialQuorum;
+use plan::suite::Suite;
 use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
-use settings::Quorum;
-use settings::{Level, Policy, Sync};
+use settings::{Level, Policy, Quorum, Sync};
 use workloads::WorkloadSpec;
 
 use super::Fault;
-use crate::plan::suite::Suite;
 
 /// A keyspace under a fault.
 struct Case {
@@ -26,8 +25,8 @@ struct Case {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_plain = cluster.supports(crate::plan::targets::Capability::Placement)
-        && cluster.datacentres.is_empty();
+    let is_plain =
+        cluster.supports(plan::targets::Capability::Placement) && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
     let count = |level| match level {
         Level::Count(count) => count,

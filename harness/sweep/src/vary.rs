@@ -4,17 +4,17 @@ use std::str::FromStr;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
+use plan::suite::{Phases, Suite, validate};
 
 use super::Faults;
 use super::grid::{Grid, heading};
-use crate::plan::suite::{Phases, Suite, validate};
 
 /// More rows would take hours, and are most likely a mistake.
 const ROWS_MAX: usize = 1000;
 
 /// The argument of one `--vary`.
 #[derive(Clone, Debug)]
-pub(crate) struct Variation {
+pub struct Variation {
     name: String,
     values: Vec<String>,
 }
@@ -42,12 +42,7 @@ impl FromStr for Variation {
 }
 
 /// Returns the grid of the suite `text`. Ready-made `faults` replace its own faults and phases.
-pub(crate) fn vary(
-    file: &str,
-    text: &str,
-    variations: &[Variation],
-    faults: &Faults,
-) -> Result<Grid> {
+pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -> Result<Grid> {
     let keeps_faults = faults.kinds.is_empty();
     ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
     let variants = variants(file, text, variations)?;

@@ -7,19 +7,19 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use async_trait::async_trait;
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
+use plan::Plan;
+use plan::suite::{Suite, ValidationError, steps};
+use plan::targets::membership::MembershipApi;
+use plan::targets::{
+    ClientEnvironment, ContainerOptions, Description, Launch, Leader, MayExit, NodeContext,
+    NodeGroup, NodeKind, NodeRole, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
+    StartCondition, Target, TargetInfo,
+};
 use sandbox::image::{Content, HealthCheck};
 use sandbox::isolation::exec::is_listening;
 use workloads::Driver;
 
 use super::yaml::Definition;
-use crate::plan::Plan;
-use crate::plan::suite::{Suite, ValidationError, steps};
-use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{
-    ClientEnvironment, ContainerOptions, Description, Launch, Leader, MayExit, NodeContext,
-    NodeGroup, NodeKind, NodeRole, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
-    StartCondition, Target, TargetInfo,
-};
 
 /// Many services exit until their peers are up, and count on their restart policy. Without a health check, they must
 /// stay up for this long.

@@ -2,17 +2,17 @@
 //!
 //! To add a ready-made target, write `yaml/built-in/NAME.yaml`, and list it in [`READY_MADE`].
 
-pub mod bundled;
 mod compose;
 
-pub(crate) mod yaml;
+pub mod yaml;
 
 use std::sync::Arc;
 
+use plan::suite::ValidationError;
+use plan::targets::{BuiltIn, Description, Target};
+
 use self::compose::ComposeTarget;
 use self::yaml::Definition;
-use crate::plan::suite::ValidationError;
-use crate::plan::targets::{BuiltIn, Description, Target};
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
@@ -21,7 +21,7 @@ macro_rules! yaml {
 }
 
 /// The targets that are written in YAML, each with the command that installs it.
-pub(crate) const READY_MADE: &[BuiltIn] = &[
+pub const READY_MADE: &[BuiltIn] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
     yaml!("redis", "Debian: apt-get install redis-server"),
     yaml!("postgres", "Debian: apt-get install postgresql"),
@@ -46,7 +46,7 @@ pub(crate) const READY_MADE: &[BuiltIn] = &[
 ];
 
 /// Returns the target that `own` describes. `base` is the ready-made target that it is `like`.
-pub(crate) fn build(
+pub fn build(
     own: &Description,
     base: Option<&BuiltIn>,
 ) -> Result<Arc<dyn Target>, ValidationError> {
@@ -55,3 +55,7 @@ pub(crate) fn build(
         None => Arc::new(Definition::new(own, base)?),
     })
 }
+
+// Fills the registry, so that tests can parse suites.
+#[cfg(test)]
+use harness as _;

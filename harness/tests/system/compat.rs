@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use harness::plan::Plan;
 use itertools::Itertools as _;
+use plan::Plan;
 use results::bench::{Bench, Gate};
 use results::sweep::Sweep;
 

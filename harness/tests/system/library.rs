@@ -5,18 +5,17 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Budget, Verdict};
-use harness::api::Runner;
 use harness::api::{
-    Capability, Launch, NodeContext, ReplicaState, Replicas, Target, TargetInfo, async_trait,
+    Capability, Launch, NodeContext, ReplicaState, Replicas, Runner, Target, TargetInfo,
+    async_trait,
 };
-use harness::plan::Plan;
-use harness::plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
+use plan::Plan;
+use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
 use workloads::{BoxFuture, RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
-use crate::workspace::SCHISM;
-use crate::workspace::{Workspace, assert_has};
+use crate::workspace::{SCHISM, Workspace, assert_has};
 
 /// Servers that share no data. Their list of members is in the harness's process.
 pub(crate) struct Standalone(Mutex<View>);
@@ -183,10 +182,9 @@ impl WorkloadOptions for OwnRegisters {
 #[test]
 fn a_key_outside_all_keyspaces_makes_the_run_unknown() {
     workloads::registry::register::<OwnRegisters>();
-    let suite = harness::plan::suite::Suite::parse("s.yaml", &suite("etcd", "own")).unwrap();
+    let suite = plan::suite::Suite::parse("s.yaml", &suite("etcd", "own")).unwrap();
     let history = checker::History::parse(FALSE_MISMATCH.as_bytes()).unwrap();
-    let findings =
-        harness::run::judge::judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
+    let findings = run::judge::judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
     let stray = findings.iter().find(|it| it.summary.contains("`cas-register:0` was not checked"));
     assert_eq!(stray.unwrap().verdict(), Verdict::Unknown);
 }

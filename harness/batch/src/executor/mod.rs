@@ -10,46 +10,50 @@
 //! *Invariant*: work that a time limit, a signal or a failure leaves undone is reported as an error, never as a result.
 
 mod capacity;
+mod monitor;
 mod process;
 mod server_load;
 mod stop;
 
 use std::panic::resume_unwind;
 use std::path::Path;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::ScopedJoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use checker::Signature;
+use plan::Plan;
 use results::batch::Scope;
+use run::progress::status_line;
 
 use self::capacity::Capacity;
-pub(crate) use self::process::{Exit, Job, is_child, read_results};
-pub(crate) use self::stop::{Stop, signal_count, watch_signals};
+pub(crate) use self::process::Job;
+pub use self::process::{Exit, is_child, read_results};
+pub(crate) use self::stop::watch_signals;
+pub use self::stop::{Stop, signal_count};
 use super::outcome::Outcome;
-use crate::plan::Plan;
-use crate::run::progress::status_line;
 
 /// How often tasks, processes, the time and the CPU load are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The silence after which a log gets a status line.
-pub(crate) const LOG_INTERVAL: Duration = Duration::from_secs(15);
+pub const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The limits and options of a command's runs. Clones stop together.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Executor {
+pub struct Executor {
     /// Concurrent tasks. `None`: by CPU load.
-    pub(crate) jobs: Option<usize>,
+    pub jobs: Option<usize>,
     /// Without `jobs`, the idle share of the CPUs from which another task starts.
-    pub(crate) idle_min: f64,
+    pub idle_min: f64,
     /// How long a stopped run may take to check what it has recorded, before it is killed.
-    pub(crate) grace: Duration,
+    pub grace: Duration,
     /// Further command-line options of each run.
-    pub(crate) options: Vec<String>,
+    pub options: Vec<String>,
     /// Whether to measure the load that the servers of each run cause.
-    pub(crate) measures_load: bool,
+    pub measures_load: bool,
     /// Waivers that are added to each plan.
     waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
@@ -60,7 +64,7 @@ pub(crate) struct Executor {
 
 impl Executor {
     /// Starts the time limit, and takes over SIGINT and SIGTERM. `options` are separated by spaces.
-    pub(crate) fn new(
+    pub fn new(
         jobs: Option<usize>,
         time_limit: Option<Duration>,
         options: &str,
@@ -75,27 +79,27 @@ impl Executor {
         })
     }
 
-    pub(crate) fn with_waivers(self, waivers: &[checker::Waiver]) -> Executor {
+    pub fn with_waivers(self, waivers: &[checker::Waiver]) -> Executor {
         Executor { waivers: waivers.to_vec(), ..self }
     }
 
     /// Returns the largest number of tasks that ran at once.
-    pub(super) fn peak_jobs(&self) -> usize {
+    pub fn peak_jobs(&self) -> usize {
         self.peak_jobs.load(Relaxed)
     }
 
     /// Returns what the runs so far have and have not checked.
-    pub(crate) fn scope(&self) -> Scope {
+    pub fn scope(&self) -> Scope {
         self.scope.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Stops all runs and starts no more. Only the first cause counts.
-    pub(super) fn stop(&self, cause: Stop) {
+    pub fn stop(&self, cause: Stop) {
         self.stopped.get_or_init(|| (cause, Instant::now()));
     }
 
     /// Returns why and when the executor was stopped, if it was.
-    pub(crate) fn stopped(&self) -> Option<(Stop, Instant)> {
+    pub fn stopped(&self) -> Option<(Stop, Instant)> {
         if stop::signal_count() > 0 {
             self.stop(Stop::Signal);
         } else if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
@@ -105,7 +109,7 @@ impl Executor {
     }
 
     /// Calls [`Executor::for_each_with_status`] with a status line that counts the tasks.
-    pub(crate) fn for_each<T: Send, R: Send>(
+    pub fn for_each<T: Send, R: Send>(
         &self,
         tasks: impl Iterator<Item = T>,
         work: impl Fn(&T) -> Result<R> + Sync,
@@ -129,7 +133,7 @@ impl Executor {
     ///
     /// The first error of `work` or `on_result`, or else a [`Stop`] that came before the last result. No task starts
     /// after an error, but running ones still report their results. An error of `on_result` also stops their runs.
-    pub(super) fn for_each_with_status<T: Send, R: Send>(
+    pub fn for_each_with_status<T: Send, R: Send>(
         &self,
         mut tasks: impl Iterator<Item = T>,
         work: impl Fn(&T) -> Result<R> + Sync,
@@ -178,7 +182,7 @@ impl Executor {
     }
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
-    pub(super) fn run(&self, job: &Job) -> Result<Exit> {
+    pub fn run(&self, job: &Job) -> Result<Exit> {
         let exit = job.run(&self.options, self.measures_load, || {
             let (cause, since) = self.stopped()?;
             Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
@@ -191,7 +195,7 @@ impl Executor {
     }
 
     /// Runs `plan` to its verdict, with `directory` as its run directory.
-    pub(crate) fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<Outcome> {
+    pub fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<Outcome> {
         let mut plan = plan.clone();
         plan.suite.waive.extend_from_slice(&self.waivers);
         self.run(&Job::of_plan(&plan, directory, "")?)?.outcome()
@@ -199,7 +203,7 @@ impl Executor {
 
     /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the failure with
     /// this `signature`.
-    pub(super) fn count_anomaly(
+    pub fn count_anomaly(
         &self,
         plan: &Plan,
         signature: &Signature,

@@ -15,6 +15,7 @@ use anyhow::{Context, Result, bail};
 use checker::{Finding, Verdict};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plan::Plan;
 use results::batch::{Run, Status};
 use results::bench::Bench;
 use results::{RunDirectory, Summary};
@@ -23,9 +24,8 @@ use sandbox::isolation::fork_setup;
 use super::POLL_INTERVAL;
 use super::server_load::ServerLoad;
 use super::stop::Stop;
-use crate::plan::Plan;
-use crate::trials::outcome::Outcome;
-use crate::trials::{read, write_yaml};
+use crate::outcome::Outcome;
+use crate::{read, write_yaml};
 
 /// The environment variable that marks the process of a job.
 const CHILD_VARIABLE: &str = "SCHISM_CHILD";
@@ -33,12 +33,12 @@ const CHILD_VARIABLE: &str = "SCHISM_CHILD";
 const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether another `schism` has started this process, and so reports its result and ends it if it takes too long.
-pub(crate) fn is_child() -> bool {
+pub fn is_child() -> bool {
     std::env::var_os(CHILD_VARIABLE).is_some()
 }
 
 /// The command line of one run.
-pub(crate) struct Job {
+pub struct Job {
     /// Another build of schism. `None`: the current executable.
     pub(crate) program: Option<PathBuf>,
     pub(crate) arguments: Vec<OsString>,
@@ -47,8 +47,8 @@ pub(crate) struct Job {
 }
 
 /// What the process of a run has left.
-pub(crate) struct Exit {
-    pub(crate) status: Status,
+pub struct Exit {
+    pub status: Status,
     pub(crate) took: Duration,
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
     /// The last error that it printed, or else its exit status.
@@ -184,7 +184,7 @@ impl Job {
 impl Exit {
     /// Returns an error unless there is a verdict: the [`Stop`] if there was one. A stopped run shows nothing, so
     /// its directory is removed.
-    pub(crate) fn require_verdict(&self) -> Result<()> {
+    pub fn require_verdict(&self) -> Result<()> {
         match (self.status, self.stop) {
             (Status::Valid | Status::Invalid | Status::Unknown, _) if self.has_report => Ok(()),
             (_, Some(cause)) => {
@@ -196,7 +196,7 @@ impl Exit {
     }
 
     /// Returns the outcome of a run, or the error of [`Exit::require_verdict`].
-    pub(crate) fn outcome(self) -> Result<Outcome> {
+    pub fn outcome(self) -> Result<Outcome> {
         self.require_verdict()?;
         let (summary, findings) = self.results.context("a benchmark has no findings")?;
         let verdict =
@@ -225,7 +225,7 @@ fn last_error(output: &str, exit: ExitStatus) -> String {
 }
 
 /// Reads the summary and the findings of the run in `directory`, if it was checked.
-pub(crate) fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
+pub fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
     let run = RunDirectory::open(directory).ok()?;
     Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
 }

@@ -2,14 +2,14 @@
 //!
 //! The first SIGINT or SIGTERM stops all runs, the second kills them, and the third ends this process.
 
-use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::sync::atomic::AtomicU8;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use cluster::tasks::block_on;
 use futures_util::FutureExt as _;
-
-use crate::cluster::tasks::block_on;
-use crate::run::progress::signals::interrupted;
+use run::progress::signals::interrupted;
 
 /// The exit code after the third signal.
 const NO_VERDICT: i32 = 255;
@@ -20,7 +20,7 @@ static SIGNALS: AtomicU8 = AtomicU8::new(0);
 
 /// The error of work that was left undone, with the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Stop {
+pub enum Stop {
     #[error("the time limit is reached")]
     TimeLimit,
     #[error("stopping at the first failure")]
@@ -30,7 +30,7 @@ pub(crate) enum Stop {
 }
 
 /// Returns how many signals have arrived since [`watch_signals`].
-pub(crate) fn signal_count() -> u8 {
+pub fn signal_count() -> u8 {
     SIGNALS.load(Relaxed)
 }
 

@@ -13,7 +13,7 @@ use super::selection::{Selection, Shard};
 
 /// One invocation of a command with a verdict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Call {
+pub struct Call {
     pub(super) started: Timestamp,
     /// The command line without the program.
     #[serde(default)]
@@ -30,18 +30,18 @@ pub(crate) struct Call {
     /// Which part of an exploration it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) exploration: Option<Explored>,
-    pub(crate) ending: Ending,
+    pub ending: Ending,
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) error: Option<String>,
+    pub error: Option<String>,
     /// The runs that were started. One that is under way stands here as cut short, which is true if the call is killed.
-    pub(crate) runs: Vec<Run>,
+    pub runs: Vec<Run>,
 }
 
 /// How a call has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Ending {
+pub enum Ending {
     /// It is under way, or it was killed.
     Unfinished,
     /// It has started every run, and waited for it.
@@ -73,7 +73,7 @@ impl Call {
         }
     }
 
-    pub(crate) fn is_batch(&self) -> bool {
+    pub fn is_batch(&self) -> bool {
         self.selection.is_some()
     }
 
@@ -189,7 +189,7 @@ impl Call {
 }
 
 /// Removes `--results` from the arguments of a call.
-pub(crate) fn without_results<W: AsRef<OsStr>>(mut words: Vec<W>) -> Vec<W> {
+pub fn without_results<W: AsRef<OsStr>>(mut words: Vec<W>) -> Vec<W> {
     let mut options = words.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
     if let Some(at) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
         let length = if words[at].as_ref() == "--results" { 2 } else { 1 };

@@ -36,7 +36,7 @@ pub(super) fn attempt_directory(run: &Path, number: usize) -> PathBuf {
 /// # Errors
 ///
 /// If the result would replace another, which may hold a violation that no retry shows again.
-pub(crate) fn claim(directory: &Path) -> Result<File> {
+pub fn claim(directory: &Path) -> Result<File> {
     let shown = directory.display();
     let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
@@ -53,7 +53,7 @@ pub(crate) fn claim(directory: &Path) -> Result<File> {
 }
 
 /// Returns an error if the directory of a result has an entry with this `name`.
-pub(crate) fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
+pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     ensure!(
         !directory.join(name).exists(),
         "{} has a `{name}` already, and results never replace others: \
@@ -74,7 +74,7 @@ fn holds_only_wrong_usage(directory: &Path) -> bool {
 
 /// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from
 /// beside its reports is returned too, so that it is missed.
-pub(crate) fn records(path: &Path) -> Result<Vec<PathBuf>> {
+pub fn records(path: &Path) -> Result<Vec<PathBuf>> {
     if path.is_file() {
         return Ok(vec![path.to_owned()]);
     }

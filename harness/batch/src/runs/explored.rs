@@ -10,25 +10,25 @@ use super::Shard;
 
 /// The part of an exploration that one call was.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Explored {
+pub struct Explored {
     /// The ID of the call in `explore.json`.
-    pub(crate) id: String,
+    pub id: String,
     /// The name of the exploration, which names its suites.
-    pub(crate) name: String,
+    pub name: String,
     /// Equal for the shards that divide the same runs.
-    pub(crate) round: String,
-    pub(crate) shard: Shard,
+    pub round: String,
+    pub shard: Shard,
 }
 
 /// An exploration that a merge has united. In reports, its cases replace those of its calls.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct MergedExploration {
+pub struct MergedExploration {
     /// Its directory.
-    pub(crate) home: PathBuf,
+    pub home: PathBuf,
     /// The IDs of its calls.
-    pub(crate) calls: BTreeSet<String>,
+    pub calls: BTreeSet<String>,
     /// Its bugs, and last the search.
-    pub(crate) cases: Vec<Run>,
+    pub cases: Vec<Run>,
 }
 
 impl Explored {

@@ -25,20 +25,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
+pub use call::{Ending, without_results};
 use clap::ValueEnum;
-use results::batch::{Run, Status};
-
-pub(crate) use call::{Ending, without_results};
 use directory::{attempt_directory, run_directory};
-pub(crate) use directory::{claim, ensure_unused, records};
-pub(crate) use explored::{Explored, MergedExploration};
-pub(crate) use record::Record;
-pub(crate) use recorder::Recorder;
-pub(crate) use selection::{Selection, Shard};
+pub use directory::{claim, ensure_unused, records};
+pub use explored::{Explored, MergedExploration};
+use plan::Plan;
+use plan::suite::Suite;
+pub use record::Record;
+pub use recorder::Recorder;
+use results::batch::{Run, Status};
+pub use selection::{Selection, Shard};
 
-use crate::plan::Plan;
-use crate::plan::suite::Suite;
-use crate::trials::executor::{Executor, Exit, Job, Stop};
+use crate::executor::{Executor, Exit, Job, Stop};
 
 /// The message of a run that has no verdict because it was stopped.
 const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
@@ -49,32 +48,32 @@ const DETAILED_MAX: usize = 50;
 const HOST_ERRORS_MAX: usize = 5;
 
 /// The parameters of one call.
-pub(crate) struct Batch {
+pub struct Batch {
     /// The suites of `selection`, by name.
-    pub(crate) suites: BTreeMap<String, Member>,
-    pub(crate) selection: Selection,
+    pub suites: BTreeMap<String, Member>,
+    pub selection: Selection,
     /// A directory that was [claimed](claim).
-    pub(crate) directory: PathBuf,
-    pub(crate) executor: Executor,
+    pub directory: PathBuf,
+    pub executor: Executor,
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
-    pub(crate) fail_fast: bool,
-    pub(crate) keep: Keep,
+    pub fail_fast: bool,
+    pub keep: Keep,
     /// How often a run is repeated if it is unknown because of the test or the machine.
-    pub(crate) retries: u8,
+    pub retries: u8,
 }
 
 /// A suite of a batch.
-pub(crate) struct Member {
-    pub(crate) suite: Suite,
+pub struct Member {
+    pub suite: Suite,
     /// Its file, unless it is embedded.
-    pub(crate) file: Option<String>,
+    pub file: Option<String>,
     /// The command that runs it, without `--seed`.
-    pub(crate) command: String,
+    pub command: String,
 }
 
 /// Which run directories to keep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Keep {
+pub enum Keep {
     /// Runs that are not valid, including those with known failures
     #[default]
     Failed,
@@ -85,7 +84,7 @@ pub(crate) enum Keep {
 }
 
 /// What happens in a batch. A run's start or end is in the record by the time it is reported.
-pub(crate) enum Event<'e> {
+pub enum Event<'e> {
     /// The record exists, and so many runs are to come.
     Started(usize),
     RunStarted(&'e Run),
@@ -98,7 +97,7 @@ impl Batch {
     /// # Errors
     ///
     /// If the record cannot be saved, or the hosts are gone. Active runs are stopped then.
-    pub(crate) fn execute(
+    pub fn execute(
         &self,
         recorder: &mut Recorder,
         review: &dyn Fn(&mut Run) -> Result<()>,

@@ -29,27 +29,27 @@ const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Record {
+pub struct Record {
     /// Whether this is meant to be the whole batch, so that every shard must be among the calls.
     #[serde(default)]
-    pub(crate) merged: bool,
+    pub merged: bool,
     /// For each part that could not be merged, why.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) unread: Vec<String>,
-    pub(crate) calls: Vec<Call>,
+    pub unread: Vec<String>,
+    pub calls: Vec<Call>,
     /// Each merge unites these again, from the files beside its parts.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) explorations: Vec<MergedExploration>,
+    pub explorations: Vec<MergedExploration>,
 }
 
 impl Record {
-    pub(crate) const FILE: &str = "batch.json";
+    pub const FILE: &str = "batch.json";
     /// The record and its reports.
     pub(crate) const FILES: [&str; 3] = [Record::FILE, Report::JUNIT, Report::MARKDOWN];
 
     /// Parses the record that lies in `directory`. The directories of its runs are looked for beside it, because it may
     /// come from another machine.
-    pub(crate) fn parse(text: &str, directory: &Path) -> Result<Record> {
+    pub fn parse(text: &str, directory: &Path) -> Result<Record> {
         #[derive(Deserialize)]
         struct Version {
             format: u64,
@@ -69,7 +69,7 @@ impl Record {
     }
 
     /// Adds the calls of `part`, by their start. A call that is there already counts once.
-    pub(crate) fn join(&mut self, part: Record) {
+    pub fn join(&mut self, part: Record) {
         for call in part.calls {
             let first = self.calls.partition_point(|known| known.started < call.started);
             let end = self.calls.partition_point(|known| known.started <= call.started);
@@ -85,7 +85,7 @@ impl Record {
     }
 
     /// Adds an exploration that was united from the files of some calls.
-    pub(crate) fn add_exploration(&mut self, mut united: MergedExploration) {
+    pub fn add_exploration(&mut self, mut united: MergedExploration) {
         for case in &mut united.cases {
             case.command = Some("explore".to_owned());
         }
@@ -93,12 +93,12 @@ impl Record {
     }
 
     /// Returns what the calls show together.
-    pub(crate) fn report(&self) -> Report {
+    pub fn report(&self) -> Report {
         standing::report(self)
     }
 
     /// Encodes the record, after what its `report` shows.
-    pub(crate) fn to_json(&self, report: &Report) -> Result<String> {
+    pub fn to_json(&self, report: &Report) -> Result<String> {
         #[derive(Serialize)]
         struct File<'r, F> {
             format: u64,
@@ -123,7 +123,7 @@ impl Record {
     }
 
     /// Writes those of the [`Record::FILES`] to `directory` that are `wanted`, each atomically.
-    pub(crate) fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
+    pub fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];

@@ -14,8 +14,8 @@ use super::explored::Explored;
 use super::record::Record;
 
 /// A call, and the directories in which it is recorded.
-pub(crate) struct Recorder {
-    pub(crate) call: Call,
+pub struct Recorder {
+    pub call: Call,
     /// A directory for this result alone, with its lock.
     claimed: Option<(Location, File)>,
     /// A directory in which the command writes reports of its own.
@@ -40,18 +40,18 @@ impl Location {
 }
 
 impl Recorder {
-    pub(crate) fn new(arguments: &str) -> Recorder {
+    pub fn new(arguments: &str) -> Recorder {
         Recorder { call: Call::start(secrets::mask(arguments)), claimed: None, shared: None }
     }
 
     /// Records the call in `directory`, which must not hold another result.
-    pub(crate) fn claim(&mut self, directory: &Path) -> Result<()> {
+    pub fn claim(&mut self, directory: &Path) -> Result<()> {
         self.claimed = Some((Location::new(directory)?, claim(directory)?));
         self.save()
     }
 
     /// Records the call beside the command's own files. This replaces the result of a call that it resumes.
-    pub(crate) fn share(&mut self, directory: &Path) -> Result<()> {
+    pub fn share(&mut self, directory: &Path) -> Result<()> {
         self.shared = Some(Location::new(directory)?);
         self.save()?;
         for report in Record::FILES.into_iter().filter(|&name| name != Record::FILE) {
@@ -61,21 +61,21 @@ impl Recorder {
     }
 
     /// Records which part of an exploration the call is.
-    pub(crate) fn set_exploration(&mut self, part: Explored) -> Result<()> {
+    pub fn set_exploration(&mut self, part: Explored) -> Result<()> {
         self.call.exploration = Some(part);
         self.save()
     }
 
-    pub(crate) fn claimed(&self) -> Option<&Path> {
+    pub fn claimed(&self) -> Option<&Path> {
         self.claimed.as_ref().map(|(location, _)| location.path())
     }
 
     /// Returns the main directory of the result, if it has one.
-    pub(crate) fn directory(&self) -> Option<&Path> {
+    pub fn directory(&self) -> Option<&Path> {
         self.claimed().or(self.shared.as_ref().map(Location::path))
     }
 
-    pub(crate) fn add(&mut self, mut run: Run) {
+    pub fn add(&mut self, mut run: Run) {
         // Reports shorten and wrap these, after which a secret may not be recognized.
         for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
             *text = secrets::mask(text);
@@ -83,7 +83,7 @@ impl Recorder {
         self.call.runs.push(run);
     }
 
-    pub(crate) fn record(&self) -> Record {
+    pub fn record(&self) -> Record {
         self.record_in(self.directory().unwrap_or(Path::new(".")))
     }
 
@@ -98,7 +98,7 @@ impl Recorder {
     }
 
     /// Saves the record and its reports. A shared directory gets only the reports whose path is `wanted`.
-    pub(crate) fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
+    pub fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
         if let Some(directory) = self.claimed() {
             self.record_in(directory).save(directory, |_| true)?;
         }

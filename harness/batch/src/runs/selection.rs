@@ -9,10 +9,10 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Result, ensure};
+use plan::suite::variables::Values;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::suite::variables::Values;
-use crate::trials::Seeds;
+use crate::Seeds;
 
 /// Largest number of runs of all shards together. The reports are written anew after each run, in a time that grows
 /// with this number.
@@ -21,34 +21,34 @@ const RUNS_MAX: u64 = 100_000;
 /// One of several parts of a batch, counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(crate) struct Shard {
+pub struct Shard {
     pub(super) number: u16,
     pub(super) of: u16,
 }
 
 /// The runs of one call.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Selection {
+pub struct Selection {
     /// Names of the suites.
-    pub(crate) suites: BTreeSet<String>,
-    pub(crate) seeds: Seeds,
-    pub(crate) shard: Shard,
+    pub suites: BTreeSet<String>,
+    pub seeds: Seeds,
+    pub shard: Shard,
     /// What `--set` has given. With other values, a suite and seed are another run.
     #[serde(default, skip_serializing_if = "Values::is_empty")]
-    pub(crate) variables: Values,
+    pub variables: Values,
 }
 
 impl Shard {
     /// The only shard of a batch that is not divided.
-    pub(crate) const WHOLE: Shard = Shard { number: 1, of: 1 };
+    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
 
     /// Whether the run with this `index`, counted from 0, is dealt to this shard.
-    pub(crate) fn has_run(self, index: u64) -> bool {
+    pub fn has_run(self, index: u64) -> bool {
         index % u64::from(self.of) + 1 == u64::from(self.number)
     }
 
     /// Returns how many of the runs with these `numbers`, counted from 1, are dealt to this shard.
-    pub(crate) fn share_of(self, numbers: Seeds) -> u64 {
+    pub fn share_of(self, numbers: Seeds) -> u64 {
         let others = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
         (numbers.count() - others as u64).div_ceil(self.of.into())
     }
@@ -95,7 +95,7 @@ as_text!(Seeds, Shard);
 
 impl Selection {
     /// Returns an error if there are too many runs.
-    pub(crate) fn validate(&self) -> Result<()> {
+    pub fn validate(&self) -> Result<()> {
         let runs = self.seeds.count().saturating_mul(self.suites.len().max(1) as u64);
         ensure!(
             runs <= RUNS_MAX,
@@ -106,7 +106,7 @@ impl Selection {
 
     /// Returns suite and seed of the runs of this shard, in the order in which they start. That is seed by seed, so that
     /// a time limit takes alike from every suite.
-    pub(crate) fn runs(&self) -> impl Iterator<Item = (&str, u64)> {
+    pub fn runs(&self) -> impl Iterator<Item = (&str, u64)> {
         self.runs_of(|number| number == self.shard.number)
     }
 

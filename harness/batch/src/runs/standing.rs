@@ -7,13 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
+use plan::suite::variables::Values;
 use results::batch::{Conclusion, Report, Run, Status, Totals};
 
 use super::call::{Call, Ending};
 use super::record::Record;
 use super::required;
 use super::selection::{Selection, Shard};
-use crate::plan::suite::variables::Values;
 
 /// What one call did about one suite and seed.
 #[derive(Clone, Copy)]

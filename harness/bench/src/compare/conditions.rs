@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Finding, Reason, Ruling, Undecided, Verdict, Waived};
 use itertools::Itertools as _;
+use plan::suite::Suite;
 use results::bench::{Bench, Check, Step};
 use results::{RunInfo, Summary};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::plan::bench::Benchmark;
-use crate::plan::suite::Suite;
+use crate::definition::Benchmark;
 
 /// Failed operations are in no percentile. If their share rises by so much, a comparison is unknown, and by the second a gate fails.
 const FAILURES_UNKNOWN: f64 = 0.001;
@@ -22,7 +22,7 @@ pub(crate) type Load = BTreeMap<String, String>;
 
 /// The circumstances and the result of one run or round.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Conditions {
+pub struct Conditions {
     pub(crate) load: Load,
     /// `None` for a run of a suite, which does not record it.
     pub(crate) machine: Option<String>,
@@ -40,7 +40,7 @@ pub(crate) struct Conditions {
 
 impl Conditions {
     /// Describes a benchmark by its `configuration`, before it runs.
-    pub(crate) fn planned(
+    pub fn planned(
         configuration: &BTreeMap<String, String>,
         machine: Option<String>,
     ) -> Conditions {
@@ -50,7 +50,7 @@ impl Conditions {
     }
 
     /// Describes a suite, before it runs. Its cluster is what a comparison varies.
-    pub(crate) fn of_suite(suite: &Suite) -> Conditions {
+    pub fn of_suite(suite: &Suite) -> Conditions {
         let mut load = Load::new();
         let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
         load.insert("phases".to_owned(), format!("{phases:?}"));
@@ -105,14 +105,14 @@ impl Conditions {
     }
 
     /// Adds the names of the steps, for a gate, which compares all of them.
-    pub(crate) fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
+    pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
         self.load.insert("rates".to_owned(), names.join(", "));
         self
     }
 }
 
 /// Returns what keeps a comparison of these runs from passing. `are_pairs`: the sides alternated.
-pub(crate) fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool) -> Vec<Undecided> {
+pub fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|it| it.failure.as_ref());
     let between = [
         other_load(before, after),
@@ -228,7 +228,7 @@ fn to_value(settings: &impl Serialize) -> Value {
 }
 
 /// Adds each setting in `value` under its path, such as `workloads[0].rate`.
-pub(crate) fn flatten(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
+pub fn flatten(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
     match value {
         Value::Object(members) => {
             for (key, inner) in members {

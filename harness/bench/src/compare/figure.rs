@@ -14,14 +14,14 @@ const NONE: f64 = 0.5;
 
 /// What was measured. Names of workloads and functions come first, so that figures are sorted by them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Figure {
+pub struct Figure {
     /// Workload, or workload and function: `register`, `register.read`.
-    pub(crate) of: String,
-    pub(crate) quantity: Quantity,
+    pub of: String,
+    pub quantity: Quantity,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Quantity {
+pub enum Quantity {
     /// Operations a second that ended `ok` while clients worked.
     Throughput,
     /// The part of all operations that ended `ok`, in percent. Those that were never sent count, too.

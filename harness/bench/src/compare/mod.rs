@@ -8,14 +8,14 @@
 //! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a promise is broken is
 //! compared with Fisher's exact test, with the same correction.
 
-pub(crate) mod conditions;
+pub mod conditions;
 mod figure;
-pub(crate) mod gate;
+pub mod gate;
 mod pages;
 mod ratio;
 mod ruling;
 mod side;
-pub(crate) mod text;
+pub mod text;
 mod turns;
 
 use std::collections::BTreeSet;
@@ -25,12 +25,12 @@ use anyhow::{Result, ensure};
 use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
-pub(crate) use self::conditions::{Conditions, flatten};
+pub use self::conditions::{Conditions, flatten};
 pub(crate) use self::figure::{Figure, Quantity};
-pub(crate) use self::ratio::FEWEST_RUNS;
-pub use self::ratio::Ratio;
-pub(crate) use self::side::{PropertyName, Round, Run, Side, read_rounds};
-pub(crate) use self::turns::Turns;
+pub use self::ratio::{FEWEST_RUNS, Ratio};
+pub(crate) use self::side::{PropertyName, Run, Side};
+pub use self::side::{Round, read_rounds};
+pub use self::turns::Turns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
 const CHANCE: f64 = 0.05;
@@ -49,10 +49,10 @@ pub(crate) enum Change {
 
 /// A promise that some run broke.
 #[derive(Clone, Debug)]
-pub(crate) struct PropertyChange {
-    pub(crate) promise: PropertyName,
+pub struct PropertyChange {
+    pub promise: PropertyName,
     /// The number of runs that broke it, before and after.
-    pub(crate) broken: [usize; 2],
+    pub broken: [usize; 2],
     /// The number of all runs, before and after.
     pub(crate) runs: [usize; 2],
     /// A run that broke it, of the second side if there is one.
@@ -62,37 +62,37 @@ pub(crate) struct PropertyChange {
 
 /// A figure that all runs have.
 #[derive(Clone, Debug)]
-pub(crate) struct FigureChange {
-    pub(crate) figure: Figure,
+pub struct FigureChange {
+    pub figure: Figure,
     /// The median before and after.
-    pub(crate) medians: [f64; 2],
+    pub medians: [f64; 2],
     /// `None` with fewer than three runs on a side.
-    pub(crate) ratio: Option<Ratio>,
+    pub ratio: Option<Ratio>,
     pub(crate) change: Change,
 }
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
-pub(crate) struct Comparison {
+pub struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
     /// What makes the sides incomparable, or their runs unknown.
-    pub(crate) gaps: Vec<Undecided>,
+    pub gaps: Vec<Undecided>,
     /// The gaps that the runs' own waivers have accepted.
     waived: Vec<Waived>,
     /// Whether latencies were left out, because only one side measured them from when operations were due.
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
     pub(crate) unmatched_cells: usize,
-    pub(crate) promises: Vec<PropertyChange>,
-    pub(crate) figures: Vec<FigureChange>,
+    pub promises: Vec<PropertyChange>,
+    pub figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_figures: BTreeSet<Figure>,
 }
 
 impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
-    pub(crate) fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
+    pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!pages::is_page(&latest), "name one sweep, such as {}", latest.display());
         }

@@ -13,7 +13,7 @@ const NEGLIGIBLE: f64 = 0.01;
 /// The least relative error of a mean. Rounded values can be equal by chance, and would seem to have none.
 const LEAST_ERROR: f64 = 0.002;
 /// With fewer runs on a side, the interval is too wide to say anything.
-pub(crate) const FEWEST_RUNS: usize = 3;
+pub const FEWEST_RUNS: usize = 3;
 
 /// After : before, and its confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -68,7 +68,7 @@ impl Comparison {
     }
 
     /// Returns the result. A slower second side is a violation only if the sides are comparable.
-    pub(crate) fn ruling(&self, waivers: &[Waiver]) -> Ruling {
+    pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
         let is_slower = self.with_change(Change::Worse).count() > 0

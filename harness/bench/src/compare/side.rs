@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use batch::read;
 use checker::{Finding, Verdict};
+use plan::Plan;
 use results::bench::{Bench, Gate, Step};
 use results::{RunDirectory, RunInfo, Summary};
 use serde::de::DeserializeOwned;
@@ -13,8 +15,6 @@ use walkdir::{DirEntry, WalkDir};
 use super::Turns;
 use super::conditions::Conditions;
 use super::figure::{Delays, Figure, figures, is_open_loop, of_steps};
-use crate::plan::Plan;
-use crate::trials::read;
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
@@ -44,9 +44,9 @@ pub(crate) struct Side {
 }
 
 /// A finished benchmark.
-pub(crate) struct Round {
-    pub(crate) directory: PathBuf,
-    pub(crate) bench: Bench,
+pub struct Round {
+    pub directory: PathBuf,
+    pub bench: Bench,
     /// How the gate in which it was a new round ended, if that did not pass.
     pub(crate) failed_gate: Option<String>,
 }
@@ -76,7 +76,7 @@ impl Round {
     }
 
     /// Returns the conditions of the `rounds` of a gate.
-    pub(crate) fn gated(rounds: &[Round]) -> Vec<Conditions> {
+    pub fn gated(rounds: &[Round]) -> Vec<Conditions> {
         rounds
             .iter()
             .map(|it| it.conditions().with_rates(it.bench.steps.iter().map(Step::name)))
@@ -141,7 +141,7 @@ impl Side {
 }
 
 /// Reads the finished benchmarks at `path` and below it, in the order of their directories.
-pub(crate) fn read_rounds(path: &Path) -> Result<Vec<Round>> {
+pub fn read_rounds(path: &Path) -> Result<Vec<Round>> {
     let directories =
         run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file());
     let mut rounds = directories.map(Round::read).collect::<Result<Vec<_>>>()?;

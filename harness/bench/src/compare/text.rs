@@ -7,7 +7,7 @@ use results::{Style, align_columns, gaps};
 use super::{Change, Comparison, FigureChange, PropertyChange, Quantity};
 
 /// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
-pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
+pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
     let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.promises.is_empty() {
         let head = ["violated property", "before", "after", ""].map(str::to_owned);
@@ -33,7 +33,7 @@ pub(crate) fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: S
 }
 
 /// Formats the result in a sentence.
-pub(crate) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
+pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
     let result = match ruling.verdict() {
         Verdict::Invalid => "Worse".to_owned(),
         Verdict::Unknown => {
@@ -48,7 +48,7 @@ pub(crate) fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
 }
 
 /// Formats the result in a sentence, followed by a line for each gap.
-pub(crate) fn summary(comparison: &Comparison) -> String {
+pub fn summary(comparison: &Comparison) -> String {
     let ruling = comparison.ruling(&[]);
     let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
     let omissions = ruling.not_checked.iter().map(|it| format!("Not checked: {it}."));
@@ -69,7 +69,7 @@ fn property_row(
 }
 
 /// Formats the name of a figure, and its medians before and after.
-pub(crate) fn figure_cells(of: &FigureChange) -> [String; 3] {
+pub fn figure_cells(of: &FigureChange) -> [String; 3] {
     let name = format!("{} {}", of.figure.of, of.figure.quantity);
     let [before, after] = of.medians.map(|value| match of.figure.quantity {
         Quantity::Throughput => format!("{value:.0}"),

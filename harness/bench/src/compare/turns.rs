@@ -7,29 +7,29 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use batch::Seeds;
+use batch::executor::Executor;
+use batch::subject::Subject;
 
 use super::Run;
-use crate::trials::Seeds;
-use crate::trials::executor::Executor;
-use crate::trials::subject::Subject;
 
 /// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately, or only the second.
-pub(crate) struct Turns {
-    pub(crate) before: Option<Subject>,
-    pub(crate) after: Subject,
+pub struct Turns {
+    pub before: Option<Subject>,
+    pub after: Subject,
     /// The seed of each round, for both sides.
-    pub(crate) seeds: Seeds,
-    pub(crate) executor: Executor,
+    pub seeds: Seeds,
+    pub executor: Executor,
     /// The directory for all runs.
-    pub(crate) runs: PathBuf,
+    pub runs: PathBuf,
 }
 
 impl Turns {
     /// Returns the directory of each side.
-    pub(crate) fn sides(&self) -> [PathBuf; 2] {
+    pub fn sides(&self) -> [PathBuf; 2] {
         SIDES.map(|side| self.runs.join(side))
     }
 
@@ -56,7 +56,7 @@ impl Turns {
     }
 
     /// Runs all rounds, and calls `on_round` when one has ended.
-    pub(crate) fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
+    pub fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
         let work = |&(round, seed): &(usize, u64)| {
             // Each side is first in every other round, because a run may profit from the one before.
             [round % 2, 1 - round % 2].into_iter().try_for_each(|side| {

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools as _;
+use plan::fault::FaultSpec;
 use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals};
-use crate::plan::fault::FaultSpec;
 
 impl Benchmark {
     /// The keys that a [description](Benchmark::description) may have.
@@ -14,7 +14,7 @@ impl Benchmark {
         ["connections", "load", "steps", "timeout", "faults", "spike"];
 
     /// Describes the load, by the name of each of its parts.
-    pub(crate) fn description(&self) -> BTreeMap<String, String> {
+    pub fn description(&self) -> BTreeMap<String, String> {
         let Benchmark {
             mix, distribution, records, connections, pipeline, warm_up, duration, ..
         } = self;

@@ -3,17 +3,16 @@
 use std::time::Duration;
 
 use checker::Waiver;
+use plan::fault::FaultSpec;
+use plan::suite::{
+    ClusterSpec, DURATION_MAX, Phases, PlantedBug, Suite, Timeouts, ValidationError, steps,
+    validate_cluster, validate_with_optional_workloads,
+};
 use serde::Deserialize;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
-use crate::plan::fault::FaultSpec;
-use crate::plan::suite::PlantedBug;
-use crate::plan::suite::{
-    ClusterSpec, DURATION_MAX, Phases, Suite, Timeouts, ValidationError, steps, validate_cluster,
-    validate_with_optional_workloads,
-};
 
 /// The keys of a suite that every benchmark uses, and those that it uses with the suite's faults.
 const USED_KEYS: [&str; 9] =

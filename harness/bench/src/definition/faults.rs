@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use plan::Plan;
+use plan::scenario::{ScenarioStep, Trigger};
+use plan::suite::{Phases, ValidationError, steps};
 
 use super::Benchmark;
-use crate::plan::Plan;
-use crate::plan::scenario::{ScenarioStep, Trigger};
-use crate::plan::suite::{Phases, ValidationError, steps};
 
 /// The length of a step with faults, unless it has phases or a `duration`.
 pub(super) const DURATION: Duration = Duration::from_secs(20);
@@ -40,7 +40,7 @@ pub(super) fn phases_of_step(
 
 impl Benchmark {
     /// Draws the plan of its cluster and its faults. *Errors*: a fault needs the clients of a run.
-    pub(crate) fn plan(&self, seed: u64) -> Result<Plan> {
+    pub fn plan(&self, seed: u64) -> Result<Plan> {
         let plan = Plan::resolve(self.suite.clone(), seed);
         let left_out = plan.left_out().join(", ");
         ensure!(

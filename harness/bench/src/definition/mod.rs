@@ -22,20 +22,20 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
+use plan::suite::{DURATION_MAX, Step, Suite, SuiteError, ValidationError, known_keyspace, steps};
+use plan::targets::Capability;
 use results::Percentile;
+use settings::{Keyspace, Policy};
 use workloads::Protocol;
 use workloads::bench::{BenchProtocol, KeyDistribution, Kind, Mix, ValueBytes};
 
 use self::document::Document;
-pub(crate) use self::options::{Intervals, Options};
-pub(crate) use self::pace::{Pace, Ramp};
+pub(crate) use self::options::Intervals;
+pub use self::options::Options;
+pub use self::pace::{Pace, Ramp};
 pub(crate) use self::spike::Spike;
-pub(crate) use self::thresholds::{Threshold, split_period};
-use crate::plan::suite::{
-    DURATION_MAX, Step, Suite, SuiteError, ValidationError, known_keyspace, steps,
-};
-use crate::plan::targets::Capability;
-use settings::{Keyspace, Policy};
+pub use self::thresholds::Threshold;
+pub(crate) use self::thresholds::split_period;
 
 /// The generator visits every connection in each of its turns.
 const CONNECTIONS_MAX: u32 = 1000;
@@ -44,41 +44,41 @@ const SHORTEST: Duration = Duration::from_millis(1);
 
 /// A valid benchmark. [`Options`] says what the fields mean.
 #[derive(Clone)]
-pub(crate) struct Benchmark {
+pub struct Benchmark {
     /// The cluster and the faults, without workloads.
-    pub(crate) suite: Suite,
-    pub(crate) speaks: Protocol,
-    pub(crate) protocol: BenchProtocol,
-    pub(crate) keyspace: String,
+    pub suite: Suite,
+    pub speaks: Protocol,
+    pub protocol: BenchProtocol,
+    pub keyspace: String,
     pub(crate) mix: Mix,
     pub(crate) distribution: KeyDistribution,
     pub(crate) records: u32,
     pub(crate) value_bytes: ValueBytes,
     pub(crate) connections: u32,
     pub(crate) pipeline: u32,
-    pub(crate) rates: Vec<Pace>,
+    pub rates: Vec<Pace>,
     pub(crate) arrivals: Intervals,
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
     pub(crate) timeout: Duration,
-    pub(crate) thresholds: Vec<Threshold>,
+    pub thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
     /// Whether the file has faults that are left out.
-    pub(crate) omits_faults: bool,
+    pub omits_faults: bool,
     /// The other settings that have no effect.
-    pub(crate) unused: Vec<String>,
+    pub unused: Vec<String>,
 }
 
 impl Benchmark {
     /// Whether `text` describes a benchmark, and no suite for runs.
-    pub(crate) fn is_in(text: &str) -> bool {
+    pub fn is_in(text: &str) -> bool {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
 
     /// Parses and validates `text`, whose load `asked` overrides. `name` is the file name shown in errors.
-    pub(crate) fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
-        super::references::register(Some(name), text);
-        let text = &*super::references::resolve(text, yaml::BYTES_MAX);
+    pub fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
+        plan::references::register(Some(name), text);
+        let text = &*plan::references::resolve(text, yaml::BYTES_MAX);
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
             Document::of_suite(Suite::parse(name, text)?, text, asked.faults)
         } else {
@@ -108,12 +108,12 @@ impl Benchmark {
     }
 
     /// Whether its only step has faults or a spike.
-    pub(crate) fn has_periods(&self) -> bool {
+    pub fn has_periods(&self) -> bool {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
     /// Returns a gap if a step at a fixed rate is too short for one of these `percentiles`.
-    pub(crate) fn lack_of_samples(
+    pub fn lack_of_samples(
         &self,
         percentiles: impl Iterator<Item = Percentile>,
     ) -> Option<Undecided> {
@@ -130,7 +130,7 @@ impl Benchmark {
     }
 
     /// Whether it stores records.
-    pub(crate) fn has_writes(&self) -> bool {
+    pub fn has_writes(&self) -> bool {
         Kind::SUPPORTED
             .iter()
             .any(|&kind| !matches!(kind, Kind::Read | Kind::Scan) && self.mix.has(kind))

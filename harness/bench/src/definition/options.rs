@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+use plan::words::{duration_or_seconds, named, parsed};
 use results::bench::Period;
 use serde::de::{DeserializeSeed, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -12,22 +13,21 @@ use workloads::bench::{KeyDistribution, Mix, ValueBytes};
 
 use super::replication::Replication;
 use super::{Pace, Spike, Threshold};
-use crate::plan::words::{duration_or_seconds, named, parsed};
 
 /// The settings that the user gave.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
-pub(crate) struct Options {
+pub struct Options {
     /// Whether the servers are already running, with keyspaces that the file need not list.
     #[arg(skip)]
     #[serde(skip)]
-    pub(crate) is_external: bool,
+    pub is_external: bool,
     /// Whether the result is a gate, or its baseline.
     #[arg(skip)]
     #[serde(skip)]
-    pub(crate) is_gate: bool,
+    pub is_gate: bool,
     /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use plan::suite::HIGHEST_OPEN;
+use plan::words::parsed;
 use serde::{Deserialize, Deserializer};
-
-use crate::plan::suite::HIGHEST_OPEN;
-use crate::plan::words::parsed;
 
 const HIGHEST: u32 = HIGHEST_OPEN as u32;
 /// The first rate of a ramp, and the lowest to which it falls if that is too high.
@@ -17,7 +16,7 @@ const PRECISION: u32 = 8;
 
 /// An entry of `rates`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Pace {
+pub enum Pace {
     /// One step, at so many operations a second.
     Rate(u32),
     /// One step in which each reply is followed by the next request.
@@ -29,7 +28,7 @@ pub(crate) enum Pace {
 /// Doubles the rate until a step fails, and then bisects. The two rates that decide the result are repeated until two
 /// of their steps agree, so that one noisy step does not end the search.
 #[derive(Debug, Default)]
-pub(crate) struct Ramp {
+pub struct Ramp {
     by_rate: BTreeMap<u32, Votes>,
 }
 
@@ -76,7 +75,7 @@ impl Ramp {
 
 impl Pace {
     /// Returns its rate, if that is fixed.
-    pub(crate) fn rate(self) -> Option<u32> {
+    pub fn rate(self) -> Option<u32> {
         if let Pace::Rate(rate) = self { Some(rate) } else { None }
     }
 }

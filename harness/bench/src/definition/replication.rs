@@ -2,10 +2,9 @@
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
-
-use crate::plan::suite::{Suite, validate_cluster};
-use crate::plan::targets::Capability;
-use crate::plan::words::named;
+use plan::suite::{Suite, validate_cluster};
+use plan::targets::Capability;
+use plan::words::named;
 use settings::{Keyspace, Level, Policy};
 
 /// The keyspace settings on the command line.

@@ -8,10 +8,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use plan::suite::{DURATION_MAX, HIGHEST_OPEN, Moment, Rate};
+use plan::words::duration_or_seconds;
 use serde::Deserialize;
-
-use crate::plan::suite::{DURATION_MAX, HIGHEST_OPEN, Moment, Rate};
-use crate::plan::words::duration_or_seconds;
 
 /// The shortest time before the spike, of the spike, and after it.
 const PART_MIN: Duration = Duration::from_secs(1);

@@ -7,17 +7,16 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use checker::{Reason, Undecided};
+use plan::words::duration;
 use results::Percentile;
 use results::bench::{Check, Disturbance, Period, Recording, Sample, Step};
-
-use crate::plan::words::duration;
 
 /// By how much throughput may fall short, because the wait of operations varies a little even if a server keeps up.
 const TOLERANCE: f64 = 0.005;
 
 /// A limit for one figure of a step, or of one of its periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Threshold {
+pub struct Threshold {
     period: Option<Period>,
     limit: Limit,
 }
@@ -113,7 +112,7 @@ impl Threshold {
     }
 
     /// Returns the percentile that it limits.
-    pub(crate) fn percentile(&self) -> Option<Percentile> {
+    pub fn percentile(&self) -> Option<Percentile> {
         if let Limit::Latency(percentile, _) = self.limit { Some(percentile) } else { None }
     }
 

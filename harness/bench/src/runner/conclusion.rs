@@ -5,9 +5,9 @@ use results::bench::Check;
 
 /// The checks and gaps of a benchmark or a gate, before waivers are applied.
 #[derive(Default)]
-pub(crate) struct Conclusion {
-    pub(crate) checks: Vec<Check>,
-    pub(crate) gaps: Vec<Gap>,
+pub struct Conclusion {
+    pub checks: Vec<Check>,
+    pub gaps: Vec<Gap>,
 }
 
 impl Conclusion {
@@ -19,7 +19,7 @@ impl Conclusion {
         }
     }
 
-    pub(crate) fn ruling(&self, waivers: &[Waiver]) -> Ruling {
+    pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
     }
 }

@@ -10,7 +10,7 @@ use workloads::bench::{BenchProtocol, Operation, Pipeline, Records, Response};
 
 use super::CONNECT_TIMEOUT;
 use super::servers::Server;
-use crate::plan::bench::Benchmark;
+use crate::definition::Benchmark;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no processor time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);

@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
+use run::clients::arrivals::LATE;
 use tokio::time::Instant;
 
 use super::generator::TICK;
-use crate::run::clients::arrivals::LATE;
 
 pub(super) struct Delays {
     measured: Range<Instant>,

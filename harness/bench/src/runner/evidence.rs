@@ -4,10 +4,10 @@
 //! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.
 
 use checker::{Reason, Undecided};
+use plan::fault::Tag;
 use results::bench::{Check, NodeShare, Period, Recording, Step};
 
-use crate::plan::bench::{Benchmark, Spike, Threshold};
-use crate::plan::fault::Tag;
+use crate::definition::{Benchmark, Spike, Threshold};
 
 /// A node must answer this part of its share at a rate that the cluster sustains, and else the second.
 const SHARE_MIN: f64 = 0.5;

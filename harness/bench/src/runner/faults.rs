@@ -12,26 +12,26 @@ use std::sync::{Arc, Mutex};
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, Phase, RunNote as _};
 use checker::{Budget, Checker as _, Event, Gap, History, Kind, Reason, Undecided};
+use cluster::{Cluster, marks};
+use plan::Plan;
 use results::RunDirectory;
 use results::batch::Scope;
 use results::bench::Check;
 use results::events::Journal;
+use run::clients::Clients;
+use run::conductor::Conductor;
+use run::evidence::fault_checker;
+use run::evidence::service_log::ServiceLog;
+use run::history::clock::Clock;
+use run::history::recorder::{Observer, Recorder};
+use run::judge::{judge_run, read_history};
+use run::progress::Progress;
+use run::supervisor::context::RunContext;
+use run::timeline::container_workloads::ContainerWorkloads;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use super::{Conclusion, Servers, Session};
-use crate::cluster::{Cluster, marks};
-use crate::plan::Plan;
-use crate::run::clients::Clients;
-use crate::run::conductor::Conductor;
-use crate::run::evidence::fault_checker;
-use crate::run::evidence::service_log::ServiceLog;
-use crate::run::history::clock::Clock;
-use crate::run::history::recorder::{Observer, Recorder};
-use crate::run::judge::{judge_run, read_history};
-use crate::run::progress::Progress;
-use crate::run::supervisor::context::RunContext;
-use crate::run::timeline::container_workloads::ContainerWorkloads;
 
 /// What the nemesis tells the generator, in the order of their times.
 pub(super) enum FaultEvent {

@@ -10,16 +10,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use futures_util::future::try_join_all;
+use plan::seed::Seed;
 use results::bench::NodeShare;
+use run::clients::precise_timer::PreciseTimer;
 use tokio::time::{Instant, timeout};
 use workloads::bench::Records;
 
 use super::CONNECT_TIMEOUT;
 use super::connection::{Connection, Demand};
 use super::servers::Server;
-use crate::plan::bench::Benchmark;
-use crate::plan::seed::Seed;
-use crate::run::clients::precise_timer::PreciseTimer;
+use crate::definition::Benchmark;
 
 /// How often requests are checked for their timeout.
 pub(super) const TICK: Duration = Duration::from_millis(10);

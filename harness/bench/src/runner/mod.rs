@@ -28,26 +28,26 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use checker::{Gap, Reason, Undecided};
+use cluster::Cluster;
+use cluster::tasks::{block_on, spawn_blocking};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::seed::Seed;
 use results::RunDirectory;
 use results::bench::{Check, NodeShare, Recording, Step};
+use run::history::log_patterns::search_logs;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
-pub(crate) use self::conclusion::Conclusion;
+pub use self::conclusion::Conclusion;
 use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;
-pub(crate) use self::servers::Servers;
+pub use self::servers::Servers;
 use self::stalls::Probing;
 use self::step::Measurement;
-use crate::cluster::Cluster;
-use crate::cluster::tasks::{block_on, spawn_blocking};
-use crate::plan::Plan;
-use crate::plan::bench::{Benchmark, Pace, Ramp};
-use crate::plan::seed::Seed;
-use crate::run::history::log_patterns::search_logs;
+use crate::definition::{Benchmark, Pace, Ramp};
 
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -56,17 +56,17 @@ const PROBING_TIMEOUTS: u32 = 5;
 const PROBING_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
-pub(crate) struct Session {
-    pub(crate) benchmark: Benchmark,
+pub struct Session {
+    pub benchmark: Benchmark,
     /// Whether the servers already hold the initial records.
-    pub(crate) skip_load: bool,
-    pub(crate) seed: Seed,
+    pub skip_load: bool,
+    pub seed: Seed,
     /// The time from which the log of latencies counts.
-    pub(crate) origin: Instant,
+    pub origin: Instant,
     /// Shows a line of progress.
-    pub(crate) report: fn(&str),
+    pub report: fn(&str),
     /// Gets each step when it has ended, so that a signal or a failure loses none.
-    pub(crate) steps: Sender<Recording>,
+    pub steps: Sender<Recording>,
 }
 
 /// What the steps of a benchmark share.
@@ -79,20 +79,16 @@ struct Load {
 
 impl Session {
     /// Starts the cluster of `plan`, and measures it under the plan's faults.
-    pub(crate) async fn on_cluster(
-        self,
-        plan: &Plan,
-        directory: &RunDirectory,
-    ) -> Result<Conclusion> {
+    pub async fn on_cluster(self, plan: &Plan, directory: &RunDirectory) -> Result<Conclusion> {
         let (mut cluster, journal) = if plan.faults.is_empty() {
             (Cluster::start(plan, directory).await?, None)
         } else {
             let mut cluster = Cluster::create(plan, directory).await?;
-            let journal = super::start_journal(plan, directory, &mut cluster)?;
+            let journal = run::start_journal(plan, directory, &mut cluster)?;
             cluster.launch().await?;
             (cluster, Some(journal))
         };
-        let clients = super::await_service(plan, &mut cluster).await?;
+        let clients = run::await_service(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
         let servers = Servers {
             nodes: members
@@ -127,7 +123,7 @@ impl Session {
     }
 
     /// Measures servers that are running.
-    pub(crate) async fn on_servers(self, servers: Servers) -> Result<Conclusion> {
+    pub async fn on_servers(self, servers: Servers) -> Result<Conclusion> {
         self.start_generator(servers, None).await
     }
 

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::Session;
 use super::faults::FaultEvent;
 use super::step::processor_time;
-use crate::plan::bench::Spike;
+use crate::definition::Spike;
 
 pub(super) struct Periods {
     /// The end of the warm-up.

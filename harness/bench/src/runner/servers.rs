@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use cluster::tasks::join_all;
 use futures_util::FutureExt as _;
 use futures_util::future::select_ok;
 use tokio::sync::Mutex;
@@ -12,7 +13,6 @@ use tokio::time::{Instant, timeout};
 use workloads::bench::BenchProtocol;
 
 use super::CONNECT_TIMEOUT;
-use crate::cluster::tasks::join_all;
 
 /// For so long, connections share the result of a search for the primary.
 const SEARCH_AGE_MAX: Duration = Duration::from_millis(50);
@@ -20,11 +20,11 @@ const SEARCH_AGE_MAX: Duration = Duration::from_millis(50);
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The nodes of a benchmark.
-pub(crate) struct Servers {
+pub struct Servers {
     /// The name and address of each.
-    pub(crate) nodes: Vec<(String, SocketAddr)>,
+    pub nodes: Vec<(String, SocketAddr)>,
     /// Whether replicas must get no requests.
-    pub(crate) avoids_replicas: bool,
+    pub avoids_replicas: bool,
 }
 
 /// Where some connections lead.

@@ -5,14 +5,16 @@
 //! ```
 //!
 //! Every operation that was due in the measured time is counted once: answered, failed or shed. The step waits for the
-//! last of them, because leaving out the slowest would flatter the percentiles. [`crate::run::clients::arrivals`] says why
+//! last of them, because leaving out the slowest would flatter the percentiles. [`run::clients::arrivals`] says why
 //! latencies count from when an operation was due. A read without its record has not done its work, and fails.
 
 use std::ops::Range;
 use std::time::Duration;
 
+use plan::suite::Rate;
 use results::Latencies;
 use results::bench::{Interval, NodeShare, Outcome, Period, Recording, Slot, reports_no_reply};
+use run::clients::arrivals::Times;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
@@ -25,9 +27,7 @@ use super::faults::FaultEvent;
 use super::periods::Periods;
 use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
-use crate::plan::bench::{Benchmark, Intervals};
-use crate::plan::suite::Rate;
-use crate::run::clients::arrivals::Times;
+use crate::definition::{Benchmark, Intervals};
 
 /// A step has intervals of about a second, but no more than so many.
 const INTERVALS_MAX: u64 = 60;

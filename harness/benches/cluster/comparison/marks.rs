@@ -19,7 +19,7 @@ use std::io::{self, Write as _};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use harness::Ratio;
+use bench::compare::Ratio;
 use store::Policy;
 use store::mark::{Mark, hits_in};
 

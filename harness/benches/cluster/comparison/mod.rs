@@ -34,10 +34,9 @@ use std::fmt::Write as _;
 use std::io::{self, Write as _};
 
 use anyhow::{Context, Result};
-use clap::Parser as _;
-
 pub(crate) use arguments::Arguments;
 use arguments::Part;
+use clap::Parser as _;
 use machine::Versions;
 
 /// Runs the benchmark that the command line asks for, and prints the report.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use harness::plan::seed::Seed;
+use plan::seed::Seed;
 use rand::Rng as _;
 use tokio::time::{Instant, sleep};
 

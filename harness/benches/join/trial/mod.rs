@@ -20,9 +20,8 @@ mod report;
 use std::io::{self, Write as _};
 
 use anyhow::{Context, Result};
-use clap::Parser as _;
-
 pub(crate) use arguments::Arguments;
+use clap::Parser as _;
 use nodes::Nodes;
 pub(crate) use report::Report;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use harness::targets::bundled::control;
+use bundled::control;
 use nix::sys::signal::{SIGKILL, SIGTERM};
 use store::Policy;
 use store::client::resp::Reply;

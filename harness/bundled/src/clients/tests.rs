@@ -1,6 +1,6 @@
 //! Tests how clients record replies that are wrong, late or incomplete, and lost connections.
 
-#[path = "../../../../../workloads/tests/all/fake.rs"]
+#[path = "../../../../workloads/tests/all/fake.rs"]
 mod fake;
 
 use std::net::SocketAddr;

@@ -11,13 +11,12 @@
 //! is full (64 MiB by default), which a run of a few minutes never reaches: their points need a
 //! suite with smaller memtables.
 
+use faults::power_loss::discard_unsynced;
+use faults::prelude::*;
+use plan::fault::Point;
 use rand::seq::IndexedRandom;
 use sandbox::disk::Orders;
 use sandbox::process::ExitEvidence;
-
-use super::power_loss::discard_unsynced;
-use super::prelude::*;
-use crate::plan::fault::Point;
 
 /// The points that a node reaches under any load, whatever the size of its memtables.
 const REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
@@ -58,7 +57,7 @@ impl std::fmt::Display for Crash {
 affects!(Crash.node);
 
 /// A node that is ordered to end at a point.
-pub(crate) struct CrashAt {
+pub struct CrashAt {
     what: Crash,
     /// Number of such ends that the node's disk had counted before.
     before: u64,
@@ -79,7 +78,7 @@ impl Fault for CrashAt {
             its data when the fault ends.",
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
-        requires: &[crate::targets::bundled::CRASH_POINTS],
+        requires: &[crate::CRASH_POINTS],
         tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
         offers: &[
             (
@@ -169,8 +168,9 @@ impl FaultAction for CrashAt {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::EMBEDDED;
+
     use super::*;
-    use crate::plan::suite::EMBEDDED;
 
     fn read(points: &str) -> Result<Suite, String> {
         read_with("", points)

@@ -5,15 +5,16 @@
 
 use std::slice::from_ref;
 
-use super::prelude::*;
-use crate::cluster::{Disk, FirstSteps};
-use crate::targets::bundled::foreign;
-use crate::targets::bundled::keyspaces::read_config;
 use anyhow::Context as _;
+use cluster::{Disk, FirstSteps};
+use faults::prelude::*;
+
+use crate::foreign;
+use crate::keyspaces::read_config;
 
 const OUTCOME: &str = "on the foreign directory";
 
-pub(crate) struct ForeignDisk {
+pub struct ForeignDisk {
     node: String,
     is_injected: bool,
 }
@@ -31,7 +32,7 @@ impl Fault for ForeignDisk {
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
-        requires: &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement],
+        requires: &[crate::DISK_IDENTITY, Capability::Placement],
         selects: Selects::ONE_DISK,
         tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
         ..FaultInfo::DEFAULT

@@ -5,13 +5,15 @@
 
 use std::slice::from_ref;
 
-use super::prelude::*;
-use crate::plan::grudge::Grudge;
-use crate::targets::bundled::foreign::{self, StopLeftover};
-use crate::targets::bundled::keyspaces::read_config;
 use anyhow::Context as _;
+use faults::prelude::*;
+use plan::grudge::Grudge;
 
-pub(crate) struct LeftoverNode {
+use crate::foreign;
+use crate::foreign::StopLeftover;
+use crate::keyspaces::read_config;
+
+pub struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,
 }
@@ -28,7 +30,7 @@ impl Fault for LeftoverNode {
             an empty directory again, and the partition ends.",
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
-        requires: &[crate::targets::bundled::DISK_IDENTITY, Capability::Placement],
+        requires: &[crate::DISK_IDENTITY, Capability::Placement],
         selects: Selects::ONE_DISK,
         tags: &[
             Tag::HoldsNodes,

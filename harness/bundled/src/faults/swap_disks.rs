@@ -11,8 +11,8 @@
 
 use std::collections::BTreeMap;
 
-use super::prelude::*;
-use crate::cluster::FirstSteps;
+use cluster::FirstSteps;
+use faults::prelude::*;
 
 fault_options! {
     /// Parameters of swapped disks.
@@ -20,7 +20,7 @@ fault_options! {
 }
 
 /// Two nodes with swapped disks.
-pub(crate) struct SwapDisks {
+pub struct SwapDisks {
     /// The names of the two nodes.
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
@@ -40,7 +40,7 @@ impl Fault for SwapDisks {
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
-        requires: &[crate::targets::bundled::DISK_IDENTITY],
+        requires: &[crate::DISK_IDENTITY],
         selects: Selects::Together("has no effect, because exactly two nodes swap their disks"),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
         tags: &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
@@ -128,9 +128,10 @@ fn describe(steps: FirstSteps) -> String {
 
 #[cfg(test)]
 mod tests {
+    use plan::Plan;
+    use plan::suite::smoke_with;
+
     use super::*;
-    use crate::plan::Plan;
-    use crate::plan::suite::smoke_with;
 
     fn read(swap: &str) -> Result<Suite, String> {
         smoke_with("", &[&format!("swap-disks: {{ {swap} lasting: 1s }}")])

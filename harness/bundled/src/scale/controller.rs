@@ -7,24 +7,24 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use plan::scale::{Action, Meter, Scaler, Survey};
+use plan::targets::membership::{Change, ChangeError};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
+use targets::yaml::Definition;
 use tokio::time::{Instant, sleep_until};
 
 use super::journal::DecisionLog;
 use super::policy_file::PolicyFile;
 use super::starter::{self, JoinProgress, JoiningNode};
-use crate::plan::scale::{Action, Meter, Scaler, Survey};
-use crate::plan::targets::membership::{Change, ChangeError};
-use crate::targets::bundled::{membership, survey};
-use crate::targets::yaml::Definition;
+use crate::{membership, survey};
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Watches one cluster.
-pub(crate) struct ScaleController {
+pub struct ScaleController {
     /// Where the policy says that members are reached.
     given: BTreeSet<Address>,
     /// Where members were reached last. An address of a former member may be that of another cluster now.
@@ -44,7 +44,7 @@ pub(crate) struct ScaleController {
 
 impl ScaleController {
     /// Prepares to follow `policy`, and to write decisions to `log` and to the terminal with `print`.
-    pub(crate) fn new(
+    pub fn new(
         policy: PolicyFile,
         options: ConnectOptions,
         log: &Path,
@@ -70,7 +70,7 @@ impl ScaleController {
     }
 
     /// Polls the cluster forever. Returns an error if the first poll reaches no member.
-    pub(crate) async fn run(&mut self) -> Result<Infallible> {
+    pub async fn run(&mut self) -> Result<Infallible> {
         let (map, _) =
             survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
         self.check_names(&map)?;

@@ -11,9 +11,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use jiff::{Timestamp, Unit};
+use plan::scale::{Decision, Observation};
 use serde_json::{Value, json};
-
-use crate::plan::scale::{Decision, Observation};
 
 /// Writes to the terminal and the log file.
 pub(super) struct DecisionLog {
@@ -24,7 +23,7 @@ pub(super) struct DecisionLog {
 }
 
 /// Whether the file at `path` begins like a log of decisions.
-pub(crate) fn is_log(path: &Path) -> bool {
+pub fn is_log(path: &Path) -> bool {
     let mut first = [0];
     File::open(path).and_then(|mut file| std::io::Read::read_exact(&mut file, &mut first)).is_ok()
         && first == *b"{"

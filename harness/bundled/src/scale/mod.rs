@@ -8,6 +8,6 @@ mod journal;
 mod policy_file;
 mod starter;
 
-pub(crate) use self::controller::ScaleController;
-pub(crate) use self::journal::is_log;
-pub(crate) use self::policy_file::PolicyFile;
+pub use self::controller::ScaleController;
+pub use self::journal::is_log;
+pub use self::policy_file::PolicyFile;

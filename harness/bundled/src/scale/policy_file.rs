@@ -6,12 +6,11 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use plan::scale::Policy;
+use plan::suite::{SuiteError, ValidationError, steps};
+use plan::targets::Description;
 use serde::Deserialize;
-
-use crate::plan::scale::Policy;
-use crate::plan::suite::{SuiteError, ValidationError, steps};
-use crate::plan::targets::Description;
-use crate::targets::yaml::{Addresses, Definition, Member, Variables};
+use targets::yaml::{Addresses, Definition, Member, Variables};
 
 /// The name of the file with the configuration of a node.
 const CONFIGURATION: &str = "node.yaml";
@@ -19,7 +18,7 @@ const CONFIGURATION: &str = "node.yaml";
 /// A policy file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct PolicyFile {
+pub struct PolicyFile {
     /// Where clients reach some members.
     pub(super) cluster: Vec<store::net::Address>,
     /// When members are added and removed.
@@ -30,7 +29,7 @@ pub(crate) struct PolicyFile {
     pub(super) target: Description,
     /// Where each such node gets a directory.
     #[serde(default = "directory")]
-    pub(crate) directory: PathBuf,
+    pub directory: PathBuf,
 }
 
 fn directory() -> PathBuf {
@@ -39,7 +38,7 @@ fn directory() -> PathBuf {
 
 impl PolicyFile {
     /// Reads and validates a policy file.
-    pub(crate) fn read(path: &Path) -> anyhow::Result<PolicyFile> {
+    pub fn read(path: &Path) -> anyhow::Result<PolicyFile> {
         let text = decoding::read_text(path);
         let text = text.with_context(|| format!("failed to read {}", path.display()))?;
         Ok(PolicyFile::parse(&path.display().to_string(), &text)?)
@@ -68,7 +67,7 @@ impl PolicyFile {
     /// Returns how nodes are started.
     pub(super) fn definition(&self) -> Result<Definition, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
-        self.target.joining(&program.display().to_string())
+        Definition::joining(&self.target, &program.display().to_string())
     }
 }
 
@@ -128,7 +127,7 @@ pub(super) fn variables(
     let data = home.join("data");
     Variables {
         support_nodes: Vec::new(),
-        datacentres: crate::plan::suite::Places::new(),
+        datacentres: plan::suite::Places::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),

@@ -13,13 +13,13 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use plan::targets::Launch;
 use store::cluster::map::ClusterMap;
 use store_cli::PASSWORD_VARIABLE;
+use targets::yaml::{Addresses, Definition, Member};
 use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
-use crate::plan::targets::Launch;
-use crate::targets::yaml::{Addresses, Definition, Member};
 
 /// How long a connection may take that shows that an address is in use.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);

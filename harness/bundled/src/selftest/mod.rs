@@ -16,22 +16,15 @@ mod trial;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use batch::seed_search::Search;
+pub use row::Row;
 use store::Bug;
-
+pub use table::table;
 use trial::Trial;
-
-use crate::trials::search::Search;
-
-pub(crate) use row::Row;
-pub(crate) use table::table;
 
 /// Executes the selftest, and calls `print` with a line for each trial. Returns the results so far, and whether
 /// all trials were made.
-pub(crate) fn run_trials(
-    search: &Search,
-    bugs: &[Bug],
-    print: impl Fn(&str),
-) -> (Vec<Row>, Result<()>) {
+pub fn run_trials(search: &Search, bugs: &[Bug], print: impl Fn(&str)) -> (Vec<Row>, Result<()>) {
     // Seed by seed, so that a selftest that stops early has tried every bug.
     let trials = itertools::iproduct!(search.seeds.iter(), bugs, [false, true]);
     let trials = trials.map(|(seed, &bug, is_control)| Trial { bug, seed, is_control });

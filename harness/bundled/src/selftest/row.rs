@@ -8,8 +8,8 @@ use super::trial::{Found, Report};
 /// The results of one bug: how often it was found, what that took, and the verdicts on its control
 /// runs.
 #[derive(Clone, Debug)]
-pub(crate) struct Row {
-    pub(crate) bug: Bug,
+pub struct Row {
+    pub bug: Bug,
     pub(super) found: Vec<Found>,
     pub(super) missed: usize,
     pub(super) controls: Vec<Verdict>,
@@ -30,13 +30,13 @@ impl Row {
 
     /// Returns whether the harness passed: invalid if it missed the bug or reported a violation of
     /// the control run, unknown if a run was inconclusive.
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         let searches = Verdict::of(self.missed > 0, &[]);
         Verdict::worst(self.controls.iter().copied().chain([searches]))
     }
 
     /// Returns the results in a sentence.
-    pub(crate) fn summary(&self) -> String {
+    pub fn summary(&self) -> String {
         format!(
             "{} was found with {} of {} seeds, and {} of {} control runs were valid.",
             self.bug,

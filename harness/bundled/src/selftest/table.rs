@@ -17,7 +17,7 @@ const HEAD: [&str; 8] = [
 ];
 
 /// Returns the table with aligned columns.
-pub(crate) fn table(rows: &[Row]) -> String {
+pub fn table(rows: &[Row]) -> String {
     let head = HEAD.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(head).chain(rows.iter().map(cells)).collect();
     results::align_columns("", &lines, 0..0).trim_end().to_owned()

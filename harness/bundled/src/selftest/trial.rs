@@ -4,12 +4,11 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
+use batch::Outcome;
+use batch::seed_search::{NextRun, Progress, Search};
 use checker::Verdict;
+use plan::suite::{Embedded, Suite};
 use store::Bug;
-
-use crate::plan::suite::{Embedded, Suite};
-use crate::trials::Outcome;
-use crate::trials::search::{NextRun, Progress, Search};
 
 /// Distance between the seeds of repeated runs, so that they do not overlap with those of other
 /// trials.

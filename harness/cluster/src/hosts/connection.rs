@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools as _;
+use plan::suite::Host;
 use sandbox::network::nftables::LEASE;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -25,9 +26,8 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
 use super::transport::{Build, Transport};
-use crate::cluster::instance::LOG;
-use crate::cluster::tasks::{JoinSet, spawn_blocking};
-use crate::plan::suite::Host;
+use crate::instance::LOG;
+use crate::tasks::{JoinSet, spawn_blocking};
 
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);
 /// How long a call may take beyond its own timeout. One that takes longer hangs on the host's disk.
@@ -48,7 +48,7 @@ pub(super) struct Connection {
 
 /// Makes calls to an agent.
 #[derive(Clone, Debug)]
-pub(crate) struct Agent {
+pub struct Agent {
     /// Node and host, for messages: `n1 on ssh://db1`.
     name: Arc<str>,
     outbox: UnboundedSender<ToAgent>,
@@ -133,16 +133,13 @@ impl Connection {
 
 impl Agent {
     /// Makes a call about the node. `T` is the answer that its documentation names.
-    pub(in crate::cluster) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
+    pub(crate) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.call(Call::Node(call)).await
     }
 
     /// Makes a call about the node in code that is not async, which waits for the files of a local node
     /// too. Clients go on meanwhile. *Requires* a runtime with worker threads, and a caller outside them.
-    pub(in crate::cluster) fn ask_blocking<T: DeserializeOwned>(
-        &self,
-        call: NodeCall,
-    ) -> Result<T> {
+    pub(crate) fn ask_blocking<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.send(Call::Node(call))?.wait()
     }
 
@@ -166,25 +163,25 @@ impl Agent {
     }
 
     /// Returns the longest time by which the answer to a heartbeat was late, since this was last asked.
-    pub(crate) fn take_longest_delay(&self) -> Duration {
+    pub fn take_longest_delay(&self) -> Duration {
         std::mem::take(&mut self.state().longest_delay)
     }
 
     /// Returns when the host last answered a heartbeat, or when a call began that hangs on its disk.
-    pub(crate) fn worked_until(&self) -> Option<Instant> {
+    pub fn worked_until(&self) -> Option<Instant> {
         let state = self.state();
         let hanging = state.pending.values().filter(|it| it.sent.elapsed() >= it.limit);
         hanging.map(|it| it.sent).chain(state.answered).min()
     }
 
     /// Returns the latest state of the node's process. *Errors*: the connection is lost.
-    pub(in crate::cluster) fn status(&self) -> Result<Status> {
+    pub(crate) fn status(&self) -> Result<Status> {
         let state = self.state();
         self.ensure_connected(&state).map(|()| state.status)
     }
 
     /// Waits until the connection is lost, and returns the cause.
-    pub(in crate::cluster) async fn lost(self) -> anyhow::Error {
+    pub(crate) async fn lost(self) -> anyhow::Error {
         loop {
             match self.status() {
                 Err(loss) if !self.state().is_closing => return loss,

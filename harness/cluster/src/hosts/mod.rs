@@ -10,7 +10,7 @@
 //! Clients and recorder stay in the harness, so that one clock orders the history. An agent opens no
 //! port, and lives as long as its connection. No node starts before every host was accepted.
 
-pub(crate) mod agent;
+pub mod agent;
 mod connection;
 mod distance;
 mod protocol;
@@ -22,18 +22,18 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
-use itertools::Itertools as _;
-use results::RunDirectory;
-use serde::de::DeserializeOwned;
-
-use crate::cluster::tasks::{spawn_blocking, try_join_all};
-use crate::plan::Plan;
-use crate::plan::grudge::Grudge;
-pub(crate) use connection::Agent;
+pub use connection::Agent;
 use connection::{Connection, Pending};
+use itertools::Itertools as _;
+use plan::Plan;
+use plan::grudge::Grudge;
 use protocol::{Call, Hello, Welcome};
 pub(super) use protocol::{FirewallCall, NodeCall};
+use results::RunDirectory;
+use serde::de::DeserializeOwned;
 use transport::Build;
+
+use crate::tasks::{spawn_blocking, try_join_all};
 
 const SSH_PORT: u16 = 22;
 

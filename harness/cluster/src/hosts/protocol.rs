@@ -18,7 +18,7 @@ use sandbox::process::ExitEvidence;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::cluster::instance::{ProcessOrder, Request, Setup};
+use crate::instance::{ProcessOrder, Request, Setup};
 
 /// The first line of an agent.
 pub(super) const READY: &str = "schism: ready";
@@ -80,7 +80,7 @@ pub(super) struct Welcome {
 
 /// A call about cuts.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::cluster) enum FirewallCall {
+pub(crate) enum FirewallCall {
     /// Creates the table, without cutting anything.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
     /// Drops packets from these peers, and from no others.
@@ -95,7 +95,7 @@ pub(in crate::cluster) enum FirewallCall {
 
 /// A call about the node.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::cluster) enum NodeCall {
+pub(crate) enum NodeCall {
     /// Prepares the node. Comes before all other calls about it.
     Create(Box<Setup>),
     Request(Request),
@@ -136,10 +136,10 @@ impl FromAgent {
 
 /// The state of a node's last process.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(in crate::cluster) struct Status {
-    pub(in crate::cluster) exit: Option<ExitEvidence>,
+pub(crate) struct Status {
+    pub(crate) exit: Option<ExitEvidence>,
     /// Its id, and how long it has waited for a processor.
-    pub(in crate::cluster) waited: Option<(i32, Duration)>,
+    pub(crate) waited: Option<(i32, Duration)>,
 }
 
 /// Returns `message` as a line.

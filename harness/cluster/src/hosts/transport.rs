@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use itertools::Itertools as _;
+use plan::suite::{Host, Via};
 use sandbox::isolation::fork_setup;
 use sandbox::process::spawner;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -27,7 +28,6 @@ use tokio::time::timeout;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::protocol::READY;
-use crate::plan::suite::{Host, Via};
 
 /// The line by which the script asks for the program.
 const SEND: &str = "schism: send the program";

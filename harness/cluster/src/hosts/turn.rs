@@ -11,18 +11,14 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use plan::suite::Host;
 use xxhash_rust::xxh3::xxh3_128;
-
-use crate::plan::suite::Host;
 
 const TRY_AGAIN: Duration = Duration::from_millis(50);
 
 /// Waits until no other run of this machine uses one of `hosts`, and keeps them until this process
 /// ends. Calls `waiting` for each host that it has to wait for.
-pub(in crate::cluster) fn take(
-    hosts: &BTreeMap<String, Host>,
-    waiting: impl Fn(&Host),
-) -> Result<()> {
+pub(crate) fn take(hosts: &BTreeMap<String, Host>, waiting: impl Fn(&Host)) -> Result<()> {
     let name = |host: &Host| {
         let reached = format!("{} {:?}", host.via, host.options);
         format!("schism-host-{:032x}", xxh3_128(reached.as_bytes()))

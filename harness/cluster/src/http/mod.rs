@@ -25,7 +25,7 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 /// A parsed `http://` or `https://` URL.
-pub(crate) struct Endpoint {
+pub struct Endpoint {
     host: String,
     port: u16,
     uses_tls: bool,
@@ -33,13 +33,13 @@ pub(crate) struct Endpoint {
 }
 
 /// Returns the first `bytes_max` bytes of the body at `url`, or an error unless the status is 200.
-pub(crate) async fn get(url: &str, bytes_max: u64) -> Result<String> {
+pub async fn get(url: &str, bytes_max: u64) -> Result<String> {
     let body = Endpoint::parse(url)?.get(bytes_max as usize).await;
     Ok(String::from_utf8_lossy(&body.with_context(|| url.to_owned())?).into_owned())
 }
 
 impl Endpoint {
-    pub(crate) fn parse(url: &str) -> Result<Endpoint> {
+    pub fn parse(url: &str) -> Result<Endpoint> {
         let invalid = || format!("`{url}` is not an http:// or https:// URL");
         let escaped = utf8_percent_encode(url.trim(), ESCAPED).to_string();
         let uri: Uri = escaped.parse().with_context(invalid)?;

@@ -12,7 +12,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use super::*;
 
 fn expired_certificate() -> TlsAcceptor {
-    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/testdata/tls");
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../../store/testdata/tls");
     let certificate = CertificateDer::from_pem_file(format!("{directory}/a-expired.pem")).unwrap();
     let key = PrivateKeyDer::from_pem_file(format!("{directory}/key.pem")).unwrap();
     let config = ServerConfig::builder_with_provider(tls::provider())

@@ -31,22 +31,22 @@ impl Instance {
         Ok(())
     }
 
-    pub(crate) fn has_image(&self) -> bool {
+    pub fn has_image(&self) -> bool {
         self.rootfs.is_some()
     }
 
     /// Whether its only process merely keeps the container running.
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.process.as_ref().is_some_and(sandbox::antithesis::is_idle)
     }
 
     /// Whether a process has reported `setup_complete`.
-    pub(in crate::cluster) fn has_completed_setup(&self) -> bool {
+    pub(crate) fn has_completed_setup(&self) -> bool {
         self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
     }
 
     /// Returns why assertions of this node do not arrive, if there is a sign of that.
-    pub(crate) fn find_assertion_loss(&self) -> Option<String> {
+    pub fn find_assertion_loss(&self) -> Option<String> {
         self.assertions.as_ref()?;
         match &self.rootfs {
             Some(rootfs) => library::find_loss(&self.home, &rootfs.overlay().root),

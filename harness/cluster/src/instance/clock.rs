@@ -1,16 +1,16 @@
 //! The wall clock of a node on its machine: the control file, and the vDSO patch that mirrors it.
 
 use anyhow::{Context, Result};
+use plan::skew::Skew;
 use sandbox::clock::{ClockController, Slots, true_micros};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Instance;
-use crate::plan::skew::Skew;
 
 /// A request for the clock of a node. Each active skew has a slot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::cluster) enum ClockRequest {
+pub(crate) enum ClockRequest {
     /// Answered by the skew's slot, or `None` if all are taken.
     Add(Skew),
     /// Ends the skew in a slot.
@@ -25,9 +25,9 @@ pub(in crate::cluster) enum ClockRequest {
 
 /// The active skews, and the true time of the machine.
 #[derive(Serialize, Deserialize)]
-pub(in crate::cluster) struct ClockState {
-    pub(in crate::cluster) slots: Slots,
-    pub(in crate::cluster) true_micros: u64,
+pub(crate) struct ClockState {
+    pub(crate) slots: Slots,
+    pub(crate) true_micros: u64,
 }
 
 impl Instance {

@@ -16,29 +16,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+pub(super) use clock::{ClockRequest, ClockState};
 use nix::sys::signal::Signal;
+pub(super) use request::Request;
 use sandbox::clock::{ClockController, VdsoClock};
 use sandbox::disk::DataDirectory;
+pub use sandbox::footprint::DataLocation;
 use sandbox::footprint::Footprint;
+pub(super) use sandbox::home::{LOG, disk_of, write_file};
 use sandbox::image::Rootfs;
 use sandbox::isolation::private_tmp;
 use sandbox::network::silence::Silence;
 use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use workloads::antithesis::AssertionLog;
-
-pub(super) use clock::{ClockRequest, ClockState};
-pub(super) use request::Request;
-pub(crate) use sandbox::footprint::DataLocation;
-pub(super) use sandbox::home::{LOG, disk_of, write_file};
 pub(super) use setup::{Controls, Setup};
+use workloads::antithesis::AssertionLog;
 
 /// How long a node may take to shut down before it is killed, except in a `restart`.
 const STOP_DEADLINE: Duration = Duration::from_secs(5);
 
 /// A node on this machine. Dropping it kills its process.
-pub(crate) struct Instance {
+pub struct Instance {
     name: String,
     home: PathBuf,
     start: Start,
@@ -57,7 +56,7 @@ pub(crate) struct Instance {
     orders: Option<PathBuf>,
     /// The process that was started last. It is declared before the disk, so that it ends first.
     process: Option<NodeProcess>,
-    pub(crate) data: DataDirectory,
+    pub data: DataDirectory,
     /// Whether the node has not been started since its disk was created or erased.
     is_disk_new: bool,
     footprint: Footprint,
@@ -136,7 +135,7 @@ impl Instance {
     }
 
     /// Whether it shares a host name with other nodes, and has had no traffic.
-    pub(crate) fn is_idle_replica(&mut self) -> Result<bool> {
+    pub fn is_idle_replica(&mut self) -> Result<bool> {
         self.rootfs.as_mut().map_or(Ok(false), Rootfs::is_idle_replica)
     }
 

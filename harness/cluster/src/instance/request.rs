@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use plan::fault::{Breakpoint, CorruptionMode, FilePattern};
+use plan::seed::Seed;
 use sandbox::disk::recording::Model;
 use sandbox::disk::{Hits, Observer, Orders, count_entries};
 use serde::{Deserialize, Serialize};
@@ -13,12 +15,10 @@ use workloads::antithesis::AssertionLog;
 use super::clock::ClockRequest;
 use super::setup::ensure_installed;
 use super::{Instance, own_program, unless_ended};
-use crate::plan::fault::{Breakpoint, CorruptionMode, FilePattern};
-use crate::plan::seed::Seed;
 
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::cluster) enum Request {
+pub(crate) enum Request {
     /// Writes a file into the node's directory.
     Write { file: String, text: String },
     /// Answered by a file of the node's directory, or `None` if there is none.
@@ -99,7 +99,7 @@ pub(in crate::cluster) enum Request {
 
 impl Instance {
     /// Carries out `request`, and returns its answer.
-    pub(in crate::cluster) fn answer(&mut self, request: Request) -> Result<Value> {
+    pub(crate) fn answer(&mut self, request: Request) -> Result<Value> {
         Ok(match request {
             Request::Write { file, text } => {
                 self.footprint.ignore(&file);

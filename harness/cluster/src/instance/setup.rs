@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use nix::unistd::{AccessFlags, access};
+use plan::targets::StopSignal;
 use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
 use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
@@ -17,29 +18,28 @@ use sandbox::process::Start;
 use serde::{Deserialize, Serialize};
 
 use super::{Footprint, Instance, disk_of, write_file};
-use crate::plan::targets::StopSignal;
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::cluster) struct Setup {
-    pub(in crate::cluster) name: String,
+pub(crate) struct Setup {
+    pub(crate) name: String,
     /// The node's directory.
-    pub(in crate::cluster) home: PathBuf,
-    pub(in crate::cluster) start: Start,
+    pub(crate) home: PathBuf,
+    pub(crate) start: Start,
     /// Files to be written into the directory, by name.
-    pub(in crate::cluster) files: BTreeMap<String, String>,
-    pub(in crate::cluster) controls: Controls,
+    pub(crate) files: BTreeMap<String, String>,
+    pub(crate) controls: Controls,
     /// Whether its clock takes orders. Reading them costs more than reading the system clock.
-    pub(in crate::cluster) has_clock_faults: bool,
+    pub(crate) has_clock_faults: bool,
     /// Whether its disk takes orders, which costs some speed.
-    pub(in crate::cluster) has_disk_faults: bool,
+    pub(crate) has_disk_faults: bool,
     /// Whether the operations of its mounted disk are recorded.
-    pub(in crate::cluster) records_disk: bool,
+    pub(crate) records_disk: bool,
 }
 
 /// How orders for the clock and the disk reach a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::cluster) enum Controls {
+pub(crate) enum Controls {
     /// It follows them itself, by its options `--clock` and `--disk-faults`.
     Options,
     /// It does not know of them: a library is loaded into it, and its data directory is a mounted disk.
@@ -57,7 +57,7 @@ pub(in crate::cluster) enum Controls {
 
 impl Instance {
     /// Writes the files of a node without starting it. It will run in the namespace `network`.
-    pub(in crate::cluster) fn create(
+    pub(crate) fn create(
         setup: Setup,
         network: Option<OwnedFd>,
         rootfs: Option<Rootfs>,
@@ -125,7 +125,7 @@ impl Instance {
     }
 
     /// Makes a stopped node as new, except that its data is the directory `data`, which is moved.
-    pub(crate) fn reset(&mut self, data: &Path) -> Result<()> {
+    pub fn reset(&mut self, data: &Path) -> Result<()> {
         // Only this fills the mounts that are not on the disk.
         self.seed_new_disk()?;
         self.data.replace_with(data)?;
@@ -140,7 +140,7 @@ impl Instance {
     }
 
     /// Copies the volumes of its image to a disk that was not used yet.
-    pub(crate) fn seed_new_disk(&mut self) -> Result<()> {
+    pub fn seed_new_disk(&mut self) -> Result<()> {
         match (std::mem::take(&mut self.is_disk_new), &mut self.rootfs) {
             (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
             _ => Ok(()),
@@ -148,7 +148,7 @@ impl Instance {
     }
 
     /// Returns an error unless the node could restart with `program`.
-    pub(crate) fn check_program(&self, program: &Path) -> Result<()> {
+    pub fn check_program(&self, program: &Path) -> Result<()> {
         ensure_installed(program, self.rootfs.as_ref(), "Name the path of a build")?;
         let can_run = |path: PathBuf| path.is_file() && access(&path, AccessFlags::X_OK).is_ok();
         let is_executable =

@@ -4,16 +4,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use plan::targets::NodeContext;
 use tokio::time::sleep;
 
-use crate::cluster::tasks::JoinSet;
-use crate::plan::targets::NodeContext;
+use crate::tasks::JoinSet;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// The progress of the command, which all probes of a node share.
 #[derive(Clone, Default)]
-pub(in crate::cluster) struct AfterStart(Arc<Mutex<Progress>>);
+pub(crate) struct AfterStart(Arc<Mutex<Progress>>);
 
 #[derive(Default)]
 struct Progress {
@@ -63,7 +63,7 @@ impl AfterStart {
     }
 
     /// Returns an error until the command has succeeded.
-    pub(in crate::cluster) fn check(&self) -> Result<()> {
+    pub(crate) fn check(&self) -> Result<()> {
         let Some(error) = self.progress().error.clone() else { return Ok(()) };
         bail!("`after-start` has not succeeded: {error}")
     }

@@ -6,17 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use plan::targets::{
+    ContainerOptions, Dependencies, NodeKind, SetupScope, StartCondition, resolve_dependencies,
+};
 use sandbox::isolation::exec::{is_reachable, process_directory};
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::instance::LOG;
-use crate::cluster::machine::Machine;
-use crate::cluster::node::Node;
-use crate::cluster::{Cluster, GREETING_TIMEOUT};
-use crate::plan::targets::SetupScope;
-use crate::plan::targets::{
-    ContainerOptions, Dependencies, NodeKind, StartCondition, resolve_dependencies,
-};
+use crate::instance::LOG;
+use crate::machine::Machine;
+use crate::node::Node;
+use crate::{Cluster, GREETING_TIMEOUT};
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -46,7 +45,7 @@ struct Launcher<'c> {
 
 impl Cluster {
     /// Starts all nodes except the spares for the first time, and sets them up.
-    pub(crate) async fn launch(&mut self) -> Result<()> {
+    pub async fn launch(&mut self) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let members = plan.suite.member_names();
         let contexts = self.contexts(&members);
@@ -66,7 +65,7 @@ impl Cluster {
     }
 
     /// Fails if a node has exited since the launch. It may have passed its ready check just before.
-    pub(crate) fn check_exits(&mut self) -> Result<()> {
+    pub fn check_exits(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.failed_start()? {
                 let error = node.start_error(&why);
@@ -78,7 +77,7 @@ impl Cluster {
     }
 
     /// Starts a stopped node. Returns why it has not answered within `timeout`, by default the suite's.
-    pub(crate) async fn start_and_wait(
+    pub async fn start_and_wait(
         &mut self,
         name: &str,
         timeout: Option<Duration>,

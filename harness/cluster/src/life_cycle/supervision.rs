@@ -9,13 +9,13 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::notes;
 use futures_util::future::BoxFuture;
+use plan::targets::{NodeKind, RestartPolicy};
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, timeout};
 
-use crate::cluster::node::{Excuse, Node};
-use crate::cluster::tasks::JoinSet;
-use crate::cluster::{Cluster, Crash};
-use crate::plan::targets::{NodeKind, RestartPolicy};
+use crate::node::{Excuse, Node};
+use crate::tasks::JoinSet;
+use crate::{Cluster, Crash};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// As in Docker, the delay doubles with each restart, and begins anew after [`BACKOFF_RESET`] of uptime.
@@ -25,8 +25,8 @@ const BACKOFF_RESET: Duration = Duration::from_secs(10);
 
 /// The starts and exits of one node.
 #[derive(Default)]
-pub(crate) struct Supervision {
-    pub(in crate::cluster) first_started_at: Option<Instant>,
+pub struct Supervision {
+    pub(crate) first_started_at: Option<Instant>,
     started_at: Option<Instant>,
     /// Whether the launch has yet to notice the last start.
     pub(super) has_new_process: bool,
@@ -35,14 +35,14 @@ pub(crate) struct Supervision {
     /// Before the test, any exit that a restart follows is tolerated.
     pub(super) has_test_begun: bool,
     /// Whether it gets no faults, and has exited with code 0.
-    pub(crate) has_completed: bool,
+    pub has_completed: bool,
     backoff: Option<Backoff>,
     delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
-    pub(in crate::cluster) crashes: Vec<Exit>,
+    pub(crate) crashes: Vec<Exit>,
     /// The exits that a restart has followed, and that were no violation.
-    pub(crate) tolerated: Vec<Exit>,
+    pub tolerated: Vec<Exit>,
     after_start: JoinSet<()>,
 }
 
@@ -53,19 +53,19 @@ struct Backoff {
 }
 
 /// An exit that no fault has caused.
-pub(crate) struct Exit {
-    pub(crate) status: ExitEvidence,
-    pub(crate) ending: logs::Ending,
-    pub(crate) time: Instant,
-    pub(crate) uptime: Duration,
-    pub(crate) is_during_test: bool,
+pub struct Exit {
+    pub status: ExitEvidence,
+    pub ending: logs::Ending,
+    pub time: Instant,
+    pub uptime: Duration,
+    pub is_during_test: bool,
     /// Whether the node had been asked to stop.
     pub(crate) is_shutdown: bool,
 }
 
 impl Cluster {
     /// Applies the restart policies once.
-    pub(crate) async fn supervise(&mut self) -> Result<()> {
+    pub async fn supervise(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.supervise().await?;
         }
@@ -73,7 +73,7 @@ impl Cluster {
     }
 
     /// Awaits `work`, and applies the restart policies meanwhile.
-    pub(crate) async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+    pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let mut work = Box::pin(work);
         loop {
             // A start must not be cancelled, so the two take turns.
@@ -86,7 +86,7 @@ impl Cluster {
     }
 
     /// Returns whether a node runs, or will be restarted by its policy.
-    pub(crate) fn is_running_or_restarting(&mut self, name: &str) -> bool {
+    pub fn is_running_or_restarting(&mut self, name: &str) -> bool {
         self.node(name).is_ok_and(|node| {
             node.is_running()
                 || node.is_started && node.has_policy()
@@ -104,7 +104,7 @@ impl Cluster {
     }
 
     /// Returns the [crashes](Self::crashes) with their causes, as the history records them.
-    pub(crate) fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
+    pub fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
             if node.is_started {
@@ -133,12 +133,12 @@ impl Node {
     }
 
     /// Returns for how long the current process has run. `None`: there is none.
-    pub(crate) fn uptime(&self) -> Option<Duration> {
+    pub fn uptime(&self) -> Option<Duration> {
         self.supervision.started_at.filter(|_| self.is_started).map(|it| it.elapsed())
     }
 
     /// Begins to supervise a new process, which ends a hold.
-    pub(in crate::cluster) fn release(&mut self) {
+    pub(crate) fn release(&mut self) {
         self.supervision.backoff = None;
         self.supervision.started_at = Some(Instant::now());
         self.supervision.first_started_at.get_or_insert_with(Instant::now);
@@ -150,7 +150,7 @@ impl Node {
 
     /// Suspends the restart policy of a node that does not run. If a restart was due, returns the exit before it, and
     /// the caller must start the node.
-    pub(in crate::cluster) fn hold(&mut self) -> Result<Option<ExitEvidence>> {
+    pub(crate) fn hold(&mut self) -> Result<Option<ExitEvidence>> {
         self.supervision.after_start = JoinSet::default();
         if self.has_policy() {
             self.handle_exit()?;
@@ -159,7 +159,7 @@ impl Node {
     }
 
     /// Starts a node that is between two restarts at once, for a fault that needs its process.
-    pub(in crate::cluster) async fn skip_backoff(&mut self) -> Result<()> {
+    pub(crate) async fn skip_backoff(&mut self) -> Result<()> {
         if !self.is_running() && self.hold()?.is_some() {
             self.start().await?;
         }

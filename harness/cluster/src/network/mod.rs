@@ -11,34 +11,32 @@ use std::os::fd::BorrowedFd;
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::fault::links::reach_clients;
+use plan::fault::{Act, Tag};
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
+use plan::seed::Seed;
+use plan::suite::Suite;
 use results::RunDirectory;
 use sandbox::isolation;
-use sandbox::network::fabric::Interface;
-use sandbox::network::fabric::{Carried, Fabric};
+use sandbox::network::fabric::{Carried, Fabric, Interface};
 use sandbox::network::relays::Relays;
 pub use sandbox::network::{fabric, relays};
 
-use crate::cluster::hosts::{Agent, Hosts};
-use crate::plan::Plan;
-use crate::plan::fault::Act;
-use crate::plan::fault::Tag;
-use crate::plan::fault::links::reach_clients;
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
-use crate::plan::seed::Seed;
-use crate::plan::suite::Suite;
+use crate::hosts::{Agent, Hosts};
 
 /// Number of packets dropped so far, by directed pair.
 pub type Dropped = BTreeMap<(String, String), u64>;
 /// What happened to the packets of impaired links so far, by directed pair.
-pub(crate) type Carriage = BTreeMap<(String, String), Carried>;
+pub type Carriage = BTreeMap<(String, String), Carried>;
 
 /// Ports on which nodes with an address of their own listen for clients, and for other nodes.
-pub(crate) const CLIENT_PORT: u16 = 7000;
-pub(crate) const PEER_PORT: u16 = 7001;
+pub const CLIENT_PORT: u16 = 7000;
+pub const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
-pub(crate) fn ports(suite: &Suite) -> Vec<u16> {
+pub fn ports(suite: &Suite) -> Vec<u16> {
     let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
     suite.cluster.target().info.ports.clone().into_iter().chain(of_groups).unique().collect()
 }

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::fault::Impaired;
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
+use plan::fault::Impaired;
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
 
 /// Cuts and impairments, by the number of the fault that caused them.
 #[derive(Debug, Default)]

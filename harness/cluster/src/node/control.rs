@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use plan::Plan;
+use plan::targets::{Capability, Launch};
 use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 
 use super::{Excuse, Node};
-use crate::cluster::GREETING_TIMEOUT;
-use crate::cluster::instance::{ProcessOrder, Request};
-use crate::plan::Plan;
-use crate::plan::targets::{Capability, Launch};
+use crate::GREETING_TIMEOUT;
+use crate::instance::{ProcessOrder, Request};
 
 impl Node {
     /// Resets connections of the node, if it is running.
-    pub(crate) async fn reset_connections(
+    pub async fn reset_connections(
         &mut self,
         selected: Connections,
         stall: Duration,
@@ -26,13 +26,13 @@ impl Node {
     }
 
     /// Silences a killed node until its next start. Returns why its connections remain, if they do.
-    pub(crate) fn discard_connections(&mut self) -> Result<Option<String>> {
+    pub fn discard_connections(&mut self) -> Result<Option<String>> {
         self.runner.ask(Request::DiscardConnections)
     }
 
     /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
     /// serve clients yet: it could not start without files, and that would be no bug.
-    pub(crate) async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {
+    pub async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {
         if !self.is_started
             || !self.runner.ask::<bool>(Request::LacksFiles)? && !self.answers_new_client().await
         {
@@ -42,16 +42,16 @@ impl Node {
     }
 
     /// Restores the limit of open files. Returns false if the node has exited meanwhile.
-    pub(crate) fn allow_files(&mut self) -> Result<bool> {
+    pub fn allow_files(&mut self) -> Result<bool> {
         Ok(self.is_started && self.runner.ask(Request::AllowFiles)?)
     }
 
-    pub(crate) async fn answers_new_client(&self) -> bool {
+    pub async fn answers_new_client(&self) -> bool {
         self.probe.answers(GREETING_TIMEOUT).await.is_ok()
     }
 
     /// Returns how the node has exited after `Cluster::allow_exit`. The caller must restart it.
-    pub(crate) fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
+    pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
         self.update_state()?;
         if let Some(exit) = self.ended()?
             && self.excuse(exit)? == Some(Excuse::Command)
@@ -62,16 +62,12 @@ impl Node {
     }
 
     /// Returns the executables of the node's processes, as the kernel reports them.
-    pub(crate) fn executables(&mut self) -> Result<Vec<String>> {
+    pub fn executables(&mut self) -> Result<Vec<String>> {
         self.runner.ask(Request::Executables)
     }
 
     /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
-    pub(in crate::cluster) fn set_program(
-        &mut self,
-        plan: &Plan,
-        program: Option<String>,
-    ) -> Result<()> {
+    pub(crate) fn set_program(&mut self, plan: &Plan, program: Option<String>) -> Result<()> {
         self.upgrade.clone_from(&program);
         let target = &self.probe.target;
         if target.info.relaunches {

@@ -5,14 +5,14 @@ use std::fs::File;
 use logs::Ending;
 
 use super::Node;
-use crate::cluster::instance::LOG;
+use crate::instance::LOG;
 
 /// A dump of all threads can stand between a panic and the end of the log.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 impl Node {
     /// Summarizes the output of the node's last process.
-    pub(in crate::cluster) fn ending(&self) -> Ending {
+    pub(crate) fn ending(&self) -> Ending {
         let log = self.directory.join(LOG);
         self.ending_since(self.log_start).unwrap_or_else(|| Ending {
             cause: None,
@@ -29,17 +29,17 @@ impl Node {
     }
 
     /// Returns the end of what the node has logged since its log had this `length`.
-    pub(in crate::cluster) fn log_since(&self, length: u64) -> String {
+    pub(crate) fn log_since(&self, length: u64) -> String {
         let log = File::open(self.directory.join(LOG));
         log.and_then(|it| logs::tail_of(it, length, SEARCHED_BYTES)).unwrap_or_default()
     }
 
-    pub(in crate::cluster) fn log_length(&self) -> u64 {
+    pub(crate) fn log_length(&self) -> u64 {
         self.directory.join(LOG).metadata().map_or(0, |it| it.len())
     }
 
     /// Returns the last lines of the log as one, after the panic or failed assertion of the last process.
-    pub(in crate::cluster) fn end_of_log(&self) -> String {
+    pub(crate) fn end_of_log(&self) -> String {
         self.ending().excerpt
     }
 }

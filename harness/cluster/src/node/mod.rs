@@ -14,32 +14,32 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
+use plan::targets::Launch;
 use results::events::{EventKind, Journal};
+pub(super) use runner::Runner;
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
-
-use crate::cluster::instance::{Ended, ProcessOrder, Request, write_file};
-use crate::cluster::life_cycle::Supervision;
-use crate::cluster::marks;
-use crate::cluster::members::MemberState;
-use crate::cluster::probe::Probe;
-use crate::cluster::restarts::{PendingRestart, Shutdown};
-use crate::cluster::tasks::JoinSet;
-use crate::plan::targets::Launch;
-pub(super) use runner::Runner;
 pub(super) use server::instance_setup;
-pub(crate) use shutdown::has_fatal_signal;
+pub use shutdown::has_fatal_signal;
 pub(super) use shutdown::{PANICKED, Stopping};
+
+use crate::instance::{Ended, ProcessOrder, Request, write_file};
+use crate::life_cycle::Supervision;
+use crate::marks;
+use crate::members::MemberState;
+use crate::probe::Probe;
+use crate::restarts::{PendingRestart, Shutdown};
+use crate::tasks::JoinSet;
 
 /// One node of a cluster.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
-pub(crate) struct Node {
+pub struct Node {
     /// Its part of the run directory.
-    pub(crate) directory: PathBuf,
+    pub directory: PathBuf,
     pub(super) runner: Runner,
     pub(super) client: SocketAddr,
-    pub(crate) probe: Probe,
-    pub(crate) launch: Launch,
+    pub probe: Probe,
+    pub launch: Launch,
     /// The name and digest of its image.
     pub(super) image: Option<String>,
     /// The program with which a `restart` has replaced the first one.
@@ -59,7 +59,7 @@ pub(crate) struct Node {
     /// Whether the disk was damaged and not yet replaced.
     pub(super) has_damaged_disk: bool,
     /// Whether `file-corruption` has changed a file since the disk was last replaced.
-    pub(crate) keeps_corruption: bool,
+    pub keeps_corruption: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
     /// How the last process ended, if it did so by itself on an old copy or a corrupted file.
@@ -73,7 +73,7 @@ pub(crate) struct Node {
     pub(super) may_exit_by: BTreeSet<u64>,
     /// How the last process ended, if one of these faults excused that.
     pub(super) allowed_exit: Option<ExitEvidence>,
-    pub(crate) supervision: Supervision,
+    pub supervision: Supervision,
 }
 
 /// Why the end of a process is not a crash of the store.
@@ -139,7 +139,7 @@ impl Node {
         Ok(())
     }
 
-    pub(crate) fn receives_faults(&self) -> bool {
+    pub fn receives_faults(&self) -> bool {
         self.probe.node.group().receives_faults()
     }
 
@@ -169,7 +169,7 @@ impl Node {
 
     /// Shuts the node down, or kills it if it does not stop in time. Returns `None` if it had ended
     /// by itself, which is reported elsewhere.
-    pub(crate) async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
+    pub async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
             return self.hold();
         }
@@ -301,10 +301,11 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    use super::*;
-    use crate::cluster::instance::{Controls, Instance, Setup};
-    use crate::targets::bundled::Bundled;
+    use bundled::Bundled;
     use sandbox::process::Start;
+
+    use super::*;
+    use crate::instance::{Controls, Instance, Setup};
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
     const PANICKED: ExitEvidence = ExitEvidence { code: Some(super::PANICKED), signal: None };

@@ -7,12 +7,12 @@ use sandbox::disk::DataDirectory;
 use sandbox::process::ExitEvidence;
 use serde::de::DeserializeOwned;
 
-use crate::cluster::hosts::{Agent, NodeCall};
-use crate::cluster::instance::{Instance, ProcessOrder, Request};
-use crate::cluster::machine::Machine;
+use crate::hosts::{Agent, NodeCall};
+use crate::instance::{Instance, ProcessOrder, Request};
+use crate::machine::Machine;
 
 /// Where requests for a node are carried out.
-pub(in crate::cluster) enum Runner {
+pub(crate) enum Runner {
     /// In this process.
     Local(Box<Instance>),
     /// By the agent on a host.
@@ -21,7 +21,7 @@ pub(in crate::cluster) enum Runner {
 
 impl Runner {
     /// Carries out `request`. `T` is the answer that its documentation names.
-    pub(in crate::cluster) fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<T> {
+    pub(crate) fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<T> {
         let answer = match self {
             Runner::Local(instance) => instance.answer(request),
             Runner::Remote(agent) => agent.ask_blocking(NodeCall::Request(request)),
@@ -30,10 +30,7 @@ impl Runner {
     }
 
     /// Carries out `order`. `T` is the answer that its documentation names.
-    pub(in crate::cluster) async fn order<T: DeserializeOwned>(
-        &mut self,
-        order: ProcessOrder,
-    ) -> Result<T> {
+    pub(crate) async fn order<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
         let answer = match self {
             Runner::Local(instance) => instance.carry_out(order).await,
             Runner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
@@ -50,7 +47,7 @@ impl Runner {
     }
 
     /// Returns the id of the running process, and how long it has waited for a processor.
-    pub(in crate::cluster) fn waited(&self) -> Option<(i32, Duration)> {
+    pub(crate) fn waited(&self) -> Option<(i32, Duration)> {
         match self {
             Runner::Local(instance) => instance.waited(),
             Runner::Remote(agent) => agent.status().ok()?.waited,
@@ -58,7 +55,7 @@ impl Runner {
     }
 
     /// Returns the data directory, if it is on this machine.
-    pub(in crate::cluster) fn local_disk(&self) -> Option<&DataDirectory> {
+    pub(crate) fn local_disk(&self) -> Option<&DataDirectory> {
         match self {
             Runner::Local(instance) => Some(&instance.data),
             Runner::Remote(_) => None,
@@ -66,20 +63,20 @@ impl Runner {
     }
 
     /// Kills a process on this machine without waiting for its end.
-    pub(in crate::cluster) fn abandon(&mut self) {
+    pub(crate) fn abandon(&mut self) {
         if let Runner::Local(instance) = self {
             instance.abandon();
         }
     }
 
-    pub(in crate::cluster) fn machine(&self) -> Machine {
+    pub(crate) fn machine(&self) -> Machine {
         match self {
             Runner::Local(_) => Machine::Local,
             Runner::Remote(agent) => Machine::Host(agent.clone()),
         }
     }
 
-    pub(in crate::cluster) fn is_remote(&self) -> bool {
+    pub(crate) fn is_remote(&self) -> bool {
         matches!(self, Runner::Remote(_))
     }
 }

@@ -3,22 +3,18 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use plan::Plan;
+use plan::fault::{Act, Tag};
+use plan::targets::Launch;
 use sandbox::isolation::private_tmp;
 use sandbox::process::Start;
 use sandbox::process::output::PIPE_VARIABLE;
 
-use crate::cluster::instance::{Controls, Setup};
-use crate::cluster::probe::Probe;
-use crate::plan::Plan;
-use crate::plan::fault::{Act, Tag};
-use crate::plan::targets::Launch;
+use crate::instance::{Controls, Setup};
+use crate::probe::Probe;
 
 /// Returns the setup of a node, with the clock and disk controls that `plan` needs.
-pub(in crate::cluster) fn instance_setup(
-    plan: &Plan,
-    probe: &Probe,
-    mut launch: Launch,
-) -> Result<Setup> {
+pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<Setup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     let (controls, container) = if probe.target.info.needs_sandbox {

@@ -9,15 +9,15 @@ use sandbox::process::ExitEvidence;
 use tokio::time::Instant;
 
 use super::Node;
-use crate::cluster::life_cycle::Exit;
-use crate::cluster::members::MemberState;
+use crate::life_cycle::Exit;
+use crate::members::MemberState;
 
 /// The exit code of a Rust program that has panicked.
-pub(in crate::cluster) const PANICKED: i32 = 101;
+pub(crate) const PANICKED: i32 = 101;
 
 /// What else stops while a node does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cluster) enum Stopping {
+pub(crate) enum Stopping {
     /// Nothing, and the shutdown is the subject of the test.
     Alone,
     /// Nodes of its own kind.
@@ -59,7 +59,7 @@ fn signal_of(exit: ExitEvidence) -> Option<Signal> {
 }
 
 /// Whether a process has died of an error of its own, such as an invalid memory access or a failed assertion.
-pub(crate) fn has_fatal_signal(exit: ExitEvidence) -> bool {
+pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
     matches!(signal_of(exit), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP))
 }
@@ -92,7 +92,7 @@ fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> Outcome {
 impl Node {
     /// Keeps a crash or a gap for the cluster to report, unless the shutdown was clean or a fault explains it.
     /// `log_length` is that of the log when the node was asked to stop.
-    pub(in crate::cluster) fn check_shutdown(
+    pub(crate) fn check_shutdown(
         &mut self,
         exit: ExitEvidence,
         log_length: u64,
@@ -139,9 +139,9 @@ impl Node {
     }
 }
 
-impl crate::cluster::Cluster {
+impl crate::Cluster {
     /// Returns the shutdowns that were neither clean nor a crash. Each is returned once.
-    pub(crate) fn take_unclean_shutdowns(&mut self) -> Vec<Undecided> {
+    pub fn take_unclean_shutdowns(&mut self) -> Vec<Undecided> {
         self.nodes.values_mut().flat_map(|it| it.unclean_shutdowns.drain(..)).collect()
     }
 }

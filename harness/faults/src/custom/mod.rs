@@ -10,15 +10,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
+use cluster::Cluster;
 use itertools::Itertools as _;
+use plan::registry;
+use run::nemesis::fault::kind;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use self::options::Options;
 use super::prelude::*;
-use crate::cluster::Cluster;
-use crate::plan::registry;
-use crate::run::nemesis::fault::kind;
 
 /// A fault of your own. Suites can name it after [`register`].
 ///
@@ -80,7 +80,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
     const DESCRIPTION: &str;
     /// What the target must support.
     const REQUIRES: &[Capability] = &[];
-    /// Whether the fault calls [`partition`](crate::cluster::Links::partition), which needs a packet filter.
+    /// Whether the fault calls [`partition`](cluster::Links::partition), which needs a packet filter.
     const CUTS_LINKS: bool = false;
 
     /// Begins the fault. If none of the chosen nodes is running, neither method is called.
@@ -95,7 +95,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
 /// One occurrence of a [`CustomFault`] in a run.
 #[non_exhaustive]
 pub struct Injection<'a> {
-    /// The number of the fault in the plan, for [`partition`](crate::cluster::Links::partition) and [`impair`](crate::cluster::Links::impair).
+    /// The number of the fault in the plan, for [`partition`](cluster::Links::partition) and [`impair`](cluster::Links::impair).
     pub fault: u64,
     /// The chosen nodes that were running when the fault began.
     pub nodes: &'a [String],
@@ -137,7 +137,7 @@ fault_options! {
 
 /// A custom fault in a plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct CustomAct {
+pub(crate) struct CustomAct {
     nodes: Vec<String>,
     #[serde(flatten)]
     options: Options,

@@ -3,12 +3,11 @@
 //! Unknown keys are errors even if the type lacks `deny_unknown_fields`, and an error names its key,
 //! from which the line in the suite follows.
 
+use plan::suite::{Step, ValidationError};
 use serde::de::value::MapDeserializer;
 use serde::de::{DeserializeOwned, Error as _, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 use serde_json::{Error, Map, Value};
-
-use crate::plan::suite::{Step, ValidationError};
 
 pub(super) type Options = Map<String, Value>;
 

@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use cluster::members;
+use cluster::members::{Nodes, Survey};
+use plan::targets::membership::{Change, ChangeError};
 use tokio::sync::watch;
 use tokio::time::sleep;
-
-use crate::cluster::members;
-use crate::cluster::members::{Nodes, Survey};
-use crate::plan::targets::membership::{Change, ChangeError};
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
 pub(crate) const DECISION: Duration = Duration::from_secs(6);

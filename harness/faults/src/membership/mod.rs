@@ -30,23 +30,23 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use checker::FaultWindow;
+use cluster::members;
+use cluster::members::{MemberState, Nodes, Survey};
+use cluster::tasks::{JoinHandle, spawn};
+use plan::grudge::Grudge;
+pub(super) use plan::targets::membership::Change;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use self::change::Follower;
 pub(super) use self::change::{DECISION, POLL_INTERVAL};
-pub use self::planning::MemberSpec;
+pub(crate) use self::planning::MemberSpec;
 pub(super) use self::planning::{
     CANDIDATES, CHANGED, draw_change, meets_change, require_spare, require_two_copies,
     validate_nodes,
 };
 use super::prelude::*;
-use crate::cluster::members;
-use crate::cluster::members::{MemberState, Nodes, Survey};
-use crate::cluster::tasks::{JoinHandle, spawn};
-use crate::plan::grudge::Grudge;
-pub(super) use crate::plan::targets::membership::Change;
 
 /// What a change waits for at first.
 pub(super) const UNANSWERED: &str = "the members have yet to answer";
@@ -63,7 +63,7 @@ enum Stage {
     Over,
 }
 
-pub(crate) struct MembershipChange {
+pub struct MembershipChange {
     change: Change,
     stage: Stage,
     /// Whether the planned end of the fault has come.

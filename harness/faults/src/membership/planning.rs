@@ -6,9 +6,10 @@
 //! drawn for a spare moves to a free member, or has no effect. With membership faults and data centres, keys
 //! without a keyspace use `QUORUM`, so that a second data centre can join.
 
-use crate::faults::prelude::*;
-use crate::plan::configuration::Configuration;
-use crate::plan::suite::steps;
+use plan::configuration::Configuration;
+use plan::suite::steps;
+
+use crate::prelude::*;
 
 pub(crate) const CANDIDATES: &str =
     "One of these that is eligible when the fault begins; default: any.";

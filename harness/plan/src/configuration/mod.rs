@@ -13,21 +13,21 @@
 //!
 //! *Invariant*: every node accepts a `Configuration` that `Configuration::after` returned.
 
-mod in_force;
+pub mod in_force;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
 use settings::{Keyspace, Level};
 
-/// The largest weight that a node accepts.
-pub(crate) const WEIGHT_MAX: u32 = 1_000;
+use crate::suite::{Step, Suite, ValidationError, known_nodes};
 
-pub(crate) use in_force::{at, at_end, sequence};
+/// The largest weight that a node accepts.
+pub const WEIGHT_MAX: u32 = 1_000;
+
+pub use in_force::{at, at_end, sequence};
 
 /// Shares of the ring by node. A node that is not named has weight 1.
 pub type Weights = BTreeMap<String, u32>;
@@ -77,27 +77,27 @@ impl fmt::Display for Reconfiguration {
 
 /// The configuration of all nodes at one time of a run.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Configuration {
-    pub(crate) keyspaces: BTreeMap<String, Keyspace>,
+pub struct Configuration {
+    pub keyspaces: BTreeMap<String, Keyspace>,
     /// Share of the ring of every node.
-    pub(crate) weights: Weights,
+    pub weights: Weights,
     /// Data centres and racks of the nodes.
-    pub(crate) sites: BTreeMap<String, Site>,
+    pub sites: BTreeMap<String, Site>,
     /// The token seeds that replacements have inherited.
-    pub(crate) seeds: BTreeMap<String, String>,
+    pub seeds: BTreeMap<String, String>,
 }
 
 /// Where a node is. Names that the suite does not give are empty.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Site {
-    pub(crate) datacentre: String,
-    pub(crate) rack: String,
+pub struct Site {
+    pub datacentre: String,
+    pub rack: String,
 }
 
 /// Why nodes would refuse a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("keyspace `{keyspace}`: {message}")]
-pub(crate) struct InvalidConfiguration {
+pub struct InvalidConfiguration {
     pub(crate) keyspace: String,
     /// The invalid field: `n`, `r` or `w`.
     pub(crate) field: &'static str,
@@ -106,7 +106,7 @@ pub(crate) struct InvalidConfiguration {
 
 impl InvalidConfiguration {
     /// Returns the mistake for a document in which the keyspaces are at this path.
-    pub(crate) fn below(self, keyspaces: &[Step]) -> ValidationError {
+    pub fn below(self, keyspaces: &[Step]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)
     }
@@ -114,7 +114,7 @@ impl InvalidConfiguration {
 
 impl Configuration {
     /// Returns the configuration that the members of `suite` are first started with.
-    pub(crate) fn initial(suite: &Suite) -> Configuration {
+    pub fn initial(suite: &Suite) -> Configuration {
         let members = suite.member_names().into_iter();
         let weights = members.map(|node| (suite.weight(&node), node));
         let weights = weights.map(|(weight, node)| (node, weight)).collect();
@@ -123,10 +123,7 @@ impl Configuration {
     }
 
     /// Returns the configuration after `change`, if nodes would accept it.
-    pub(crate) fn after(
-        &self,
-        change: &Reconfiguration,
-    ) -> Result<Configuration, InvalidConfiguration> {
+    pub fn after(&self, change: &Reconfiguration) -> Result<Configuration, InvalidConfiguration> {
         let mut next = self.clone();
         next.weights.extend(change.weights.clone());
         for (name, QuorumChange { n, r, w }) in &change.keyspaces {
@@ -139,7 +136,7 @@ impl Configuration {
     }
 
     /// Returns an error for the first keyspace whose quorums are impossible.
-    pub(crate) fn check(&self) -> Result<(), InvalidConfiguration> {
+    pub fn check(&self) -> Result<(), InvalidConfiguration> {
         let members = self.replicas(usize::MAX).into_iter().max().unwrap_or(0);
         let has_centres = self.sites.values().any(|it| *it != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {
@@ -165,7 +162,7 @@ impl Configuration {
     }
 
     /// Returns how many replicas a key has in each data centre, in a keyspace with this `n`.
-    pub(crate) fn replicas(&self, n: usize) -> Vec<usize> {
+    pub fn replicas(&self, n: usize) -> Vec<usize> {
         self.centres().values().map(|nodes| nodes.len().min(n)).collect()
     }
 
@@ -182,7 +179,7 @@ impl Configuration {
     }
 
     /// Whether all copies of an acknowledged write to `keyspace` may be on these `nodes`.
-    pub(crate) fn may_hold_all_copies(&self, keyspace: &str, nodes: &[String]) -> bool {
+    pub fn may_hold_all_copies(&self, keyspace: &str, nodes: &[String]) -> bool {
         let Some(&Keyspace { n, w, .. }) = self.keyspaces.get(keyspace) else {
             return false;
         };
@@ -194,7 +191,7 @@ impl Configuration {
     }
 
     /// Returns `suite` with this configuration as its initial one.
-    pub(crate) fn applied_to(self, suite: &Suite) -> Suite {
+    pub fn applied_to(self, suite: &Suite) -> Suite {
         let mut suite = suite.clone();
         suite.cluster.keyspaces = self.keyspaces;
         suite.cluster.weights = self.weights;
@@ -204,7 +201,7 @@ impl Configuration {
 
 /// Refuses weights of nodes that the cluster of `suite` does not have, and weights that no node
 /// accepts.
-pub(crate) fn validate_weights(
+pub fn validate_weights(
     suite: &Suite,
     weights: &Weights,
     at: &[Step],
@@ -219,96 +216,4 @@ pub(crate) fn validate_weights(
         }
         Ok(())
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::targets::keyspaces::Keyspaces;
-    use crate::targets::bundled::Bundled;
-
-    /// Returns a configuration of five nodes, of which n5 has weight 0 and holds no keys.
-    fn four_of_five() -> Configuration {
-        let text = "{ policy: register, n: 3, r: 2, w: 2 }";
-        let keyspace: Keyspace = serde_yaml::from_str(text).expect("a keyspace");
-        let weights = (1..=5).map(|number| (format!("n{number}"), u32::from(number < 5)));
-        let keyspaces = BTreeMap::from([("a".to_owned(), keyspace)]);
-        let (sites, seeds) = Default::default();
-        Configuration { keyspaces, weights: weights.collect(), sites, seeds }
-    }
-
-    #[test]
-    fn a_replacement_is_a_replica_of_the_keys_of_the_member_before_it() {
-        let (before, mut after) = (four_of_five(), four_of_five());
-        after.weights.extend([("n4".to_owned(), 0), ("n5".to_owned(), 1)]);
-        after.seeds.insert("n5".to_owned(), "n4".to_owned());
-        for key in (0..100).map(|number| format!("a:{number}")) {
-            assert_eq!(
-                Bundled.primaries(&after, &key).concat(),
-                Bundled.primaries(&before, &key).concat().replace('4', "5")
-            );
-        }
-    }
-
-    fn change(text: &str) -> Reconfiguration {
-        serde_yaml::from_str(&format!("{{ nodes: [], {text} }}")).expect("a change")
-    }
-
-    #[test]
-    fn a_change_leaves_what_it_does_not_name() {
-        let next = four_of_five().after(&change("keyspaces: { a: { n: 4 } }")).expect("possible");
-        let Keyspace { n, r, w, .. } = next.keyspaces["a"];
-        assert_eq!((n, r, w), (4, 2.into(), 2.into()));
-        assert_eq!(next.weights, four_of_five().weights);
-        let last = next.after(&change("keyspaces: { a: { r: 3 } }, weights: { n5: 3 }"));
-        let last = last.expect("possible");
-        let Keyspace { n, r, .. } = last.keyspaces["a"];
-        assert_eq!((n, r, last.weights["n5"]), (4, 3.into(), 3));
-    }
-
-    #[test]
-    fn quorums_that_cannot_be_met_are_refused() {
-        let refused =
-            |text| four_of_five().after(&change(text)).expect_err("impossible").to_string();
-        let told = refused("keyspaces: { a: { n: 5 } }");
-        assert_eq!(
-            told,
-            "keyspace `a`: n must be from 1 to the number of nodes that hold keys (4), not 5"
-        );
-        let told = refused("weights: { n1: 0, n2: 0 }");
-        assert_eq!(
-            told,
-            "keyspace `a`: n must be from 1 to the number of nodes that hold keys (2), not 3"
-        );
-        let told = refused("keyspaces: { a: { n: 1, r: 1 } }");
-        assert_eq!(told, "keyspace `a`: w must be from 1 to n (1), not 2");
-        assert!(
-            four_of_five().after(&change("keyspaces: { a: { n: 5 } }, weights: { n5: 1 }")).is_ok()
-        );
-    }
-
-    #[test]
-    fn a_node_without_weight_holds_no_key_until_it_is_given_some() {
-        let holds = |configuration: &Configuration| {
-            (0..100).any(|key| {
-                Bundled.primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
-            })
-        };
-        let (before, n5) = (four_of_five(), "n5");
-        assert!(!holds(&before));
-        assert!(crate::targets::bundled::keyspaces::replica_sets(&before, n5).is_empty());
-        let after = before.after(&change("weights: { n5: 1 }")).expect("possible");
-        assert!(holds(&after));
-        assert!(
-            crate::targets::bundled::keyspaces::replica_sets(&after, n5)
-                .iter()
-                .all(|set| set.starts_with("a/") && set.ends_with(n5))
-        );
-    }
-
-    #[test]
-    fn a_change_reads_as_its_fields() {
-        let change = change("keyspaces: { a: { n: 3, w: 2 } }, weights: { n4: 0 }");
-        assert_eq!(change.to_string(), "a n=3 w=2, n4 weight=0");
-    }
 }

@@ -9,8 +9,8 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{ActInfo, Affected, Fault, FaultInfo, Membership, Tag, kind, links};
-use crate::plan::scenario::{Scenario, ScenarioAct};
-use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
+use crate::scenario::{Scenario, ScenarioAct};
+use crate::suite::{Step, Suite, ValidationError, known_nodes};
 
 /// The effect of a planned fault on the cluster. It dereferences to its facts.
 #[derive(Clone)]
@@ -40,7 +40,7 @@ impl Act {
     }
 
     /// Changes the data. *Panics* unless this is an act of the kind `F`.
-    pub(crate) fn edit<F: Fault>(&mut self, edit: impl FnOnce(&mut F::Act)) {
+    pub fn edit<F: Fault>(&mut self, edit: impl FnOnce(&mut F::Act)) {
         let Some(mut data) = self.data::<F>().cloned() else {
             panic!("expected a `{}`, not a `{}`", F::INFO.name, self.kind())
         };
@@ -54,16 +54,16 @@ impl Act {
     }
 
     /// Whether it has `tag`. A scenario also has the tags of its steps.
-    pub(crate) fn has(&self, tag: Tag) -> bool {
+    pub fn has(&self, tag: Tag) -> bool {
         self.tags.contains(&tag)
     }
 
-    pub(crate) fn changes_members(&self) -> bool {
+    pub fn changes_members(&self) -> bool {
         self.has(Tag::ChangesMembers)
     }
 
     /// Checks the act whose path in its file is `at`.
-    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         self.data.info().check_support(suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
         // Nodes are not listed in a fixed order, so the error points at the fault.
@@ -72,41 +72,41 @@ impl Act {
     }
 
     /// Returns the nodes whose processes no other fault may control at the same time.
-    pub(crate) fn holds(&self) -> &[String] {
+    pub fn holds(&self) -> &[String] {
         if self.has(Tag::HoldsNodes) { &self.subjects } else { &[] }
     }
 
-    pub(crate) fn scenario(&self) -> Option<&ScenarioAct> {
+    pub fn scenario(&self) -> Option<&ScenarioAct> {
         self.data::<Scenario>()
     }
 
     /// Returns this act with its first candidate that is possible `now`, or why there is none.
-    pub(crate) fn chosen(&self, now: &Membership) -> Result<Act, String> {
+    pub fn chosen(&self, now: &Membership) -> Result<Act, String> {
         self.data.choose(now)
     }
 
     /// Returns this act with two nodes in each other's place.
-    pub(crate) fn swapped(&self, one: &str, other: &str) -> Act {
+    pub fn swapped(&self, one: &str, other: &str) -> Act {
         self.data.rename(&links::swap(one, other))
     }
 
     /// Returns the groups of nodes if this is a partition with a clean split.
-    pub(crate) fn sides(&self) -> Option<Vec<Vec<&str>>> {
+    pub fn sides(&self) -> Option<Vec<Vec<&str>>> {
         self.links.as_ref().filter(|_| self.has(Tag::CutsLinks))?.sides()
     }
 
     /// Returns the node that has lost its disk when this fault is over, and must catch up.
-    pub(crate) fn costs_disk(&self) -> Option<&str> {
+    pub fn costs_disk(&self) -> Option<&str> {
         self.holds().first().filter(|_| self.has(Tag::LosesDisk)).map(String::as_str)
     }
 
     /// Returns whether nodes must fetch keys from each other after this fault. No other such fault
     /// begins before they have, because together they could destroy every copy of a key.
-    pub(crate) fn moves_keys(&self) -> bool {
+    pub fn moves_keys(&self) -> bool {
         self.has(Tag::LosesDisk) || self.has(Tag::ChangesPlacement) || self.changes_members()
     }
 
-    pub(crate) fn orders_disk(&self) -> bool {
+    pub fn orders_disk(&self) -> bool {
         self.has(Tag::InterceptsDisk)
     }
 }

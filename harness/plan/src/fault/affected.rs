@@ -1,9 +1,9 @@
 //! Finds the nodes or links in the data of an act, and renames them.
 
 use super::Impaired;
-use crate::plan::configuration::Reconfiguration;
-use crate::plan::grudge::Grudge;
-use crate::plan::scenario::ScenarioAct;
+use crate::configuration::Reconfiguration;
+use crate::grudge::Grudge;
+use crate::scenario::ScenarioAct;
 
 /// The nodes or links that an act affects.
 pub trait Affected {
@@ -51,13 +51,14 @@ impl Affected for Grudge {
 }
 
 /// Implements [`Affected`] for an act through one of its fields.
+#[macro_export]
 macro_rules! affects {
     ($act:ident.$field:ident) => {
         impl Affected for $act {
             fn named(&self) -> &[String] {
                 self.$field.named()
             }
-            fn links(&self) -> Option<&$crate::plan::grudge::Grudge> {
+            fn links(&self) -> Option<&$crate::grudge::Grudge> {
                 Affected::links(&self.$field)
             }
             fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
@@ -66,7 +67,6 @@ macro_rules! affects {
         }
     };
 }
-pub(crate) use affects;
 
 affects!(Impaired.links);
 affects!(Reconfiguration.nodes);

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use super::{
     ActInfo, Affected, CommonOptions, FaultInfo, Membership, OptionsInfo, Scene, TimedAct,
 };
-use crate::plan::suite::{Step, Suite, ValidationError};
+use crate::suite::{Step, Suite, ValidationError};
 
 /// Plain data that suites and plans can hold.
 pub trait PlanData:

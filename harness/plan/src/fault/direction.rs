@@ -4,12 +4,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::links::most_affected;
-use crate::plan::grudge::Grudge;
+use crate::grudge::Grudge;
 
 /// Which packets are affected, as the selected nodes see them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Direction {
     /// Those that they receive.
     Inbound,
@@ -22,12 +21,12 @@ pub enum Direction {
 
 impl Direction {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
-    pub(crate) fn is_both(&self) -> bool {
+    pub fn is_both(&self) -> bool {
         *self == Direction::Both
     }
 
     /// Returns the links in this direction between the `selected` nodes and their `peers`.
-    pub(crate) fn between(self, selected: &[String], peers: &[String]) -> Grudge {
+    pub fn between(self, selected: &[String], peers: &[String]) -> Grudge {
         match self {
             Direction::Inbound => Grudge::one_way(peers, selected),
             Direction::Outbound => Grudge::one_way(selected, peers),
@@ -44,70 +43,5 @@ impl Direction {
         let (peers, selected): (Vec<_>, Vec<_>) =
             nodes.partition(|it| links.cuts(node, it) || links.cuts(it, node));
         self.between(&selected, &peers)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use crate::plan::Plan;
-    use crate::plan::fault::Tag;
-    use crate::plan::suite::smoke_with;
-
-    fn plans(fault: &str) -> impl Iterator<Item = Plan> {
-        let suite = smoke_with("", &[&fault.replacen('{', "{ at: 1s, lasting: 1s,", 1)]).unwrap();
-        (0..20).map(move |seed| Plan::resolve(suite.clone(), seed))
-    }
-
-    #[test]
-    fn a_direction_holds_for_the_selected_node_with_every_seed() {
-        for selection in [
-            "nodes: n2",
-            "nodes: n2, shapes: [one-way, halves, isolate]",
-            "groups: [[n2], [n1, n3], [n4]]",
-        ] {
-            for (direction, sends) in [("outbound", true), ("inbound", false)] {
-                for plan in plans(&format!("partition: {{ {selection}, direction: {direction} }}"))
-                {
-                    let links = plan.faults[0].act.links.as_ref().unwrap();
-                    assert_eq!(links.pairs().any(|(from, _)| from == "n2"), sends, "{links}");
-                    assert_eq!(links.pairs().any(|(_, to)| to == "n2"), !sends, "{links}");
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn faults_of_client_links_name_only_their_nodes() {
-        for (fault, expected) in [
-            ("impair: { clients: true, like: flaky }", "clients ↔ n1 n2 n3 n4 n5: 20% lost"),
-            (
-                "impair: { nodes: n2, clients: true, direction: outbound, like: flaky }",
-                "n2 → clients: 20% lost",
-            ),
-            ("reset: { nodes: n3, clients: true }", "clients ↔ n3"),
-        ] {
-            let acts: Vec<_> = plans(fault).map(|plan| plan.faults[0].act.clone()).collect();
-            assert_eq!(
-                acts.iter().map(ToString::to_string).collect::<BTreeSet<_>>(),
-                [expected.to_owned()].into()
-            );
-            assert!(acts[0].has(Tag::BlocksClients) && acts[0].has(Tag::NeedsNamespaces));
-            assert!(acts[0].nodes.iter().all(|node| node.starts_with('n')));
-        }
-    }
-
-    #[test]
-    fn selections_without_a_meaning_are_refused() {
-        for (fault, why) in [
-            ("partition: { shapes: [bridge], direction: inbound", "takes no `direction`"),
-            ("impair: { like: slow, links: [halves], clients: true", "`clients` or `links`"),
-            ("reset: { groups: [[n1], [n2]], clients: true", "`clients` or `groups`"),
-        ] {
-            let refusal =
-                smoke_with("", &[&format!("{fault}, at: 1s, lasting: 1s }}")]).unwrap_err();
-            assert!(refusal.contains(why), "{refusal}");
-        }
     }
 }

@@ -1,13 +1,14 @@
 //! The facts about a kind of fault, about its options in a suite, and about one injection in a plan.
 
+use sandbox::network::fabric::CLIENTS;
+
 use super::selector::Selector;
 use super::{Affected, ProcessSpec};
-use crate::plan::configuration::Reconfiguration;
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
-use crate::plan::suite::{Step, ValidationError};
-use crate::plan::targets::Capability;
-use sandbox::network::fabric::CLIENTS;
+use crate::configuration::Reconfiguration;
+use crate::grudge::Grudge;
+use crate::impairment::Impairment;
+use crate::suite::{Step, ValidationError};
+use crate::targets::Capability;
 
 /// The name, documentation and needs of a kind of fault. Its options are documented by the comments of their fields.
 #[derive(Clone, Copy)]
@@ -139,10 +140,10 @@ pub enum Selects {
 }
 
 impl Selects {
-    pub(crate) const ONE_DISK: Selects = Selects::One(
+    pub const ONE_DISK: Selects = Selects::One(
         "affects one node at a time, because two lost disks may hold all copies of a write",
     );
-    pub(crate) const ONE_MEMBER: Selects = Selects::One(Self::ONE_CHANGE);
+    pub const ONE_MEMBER: Selects = Selects::One(Self::ONE_CHANGE);
     const ONE_CHANGE: &str =
         "affects one node at a time, because members carry out one change at a time";
 

@@ -9,8 +9,8 @@ use serde::de::{self, DeserializeSeed, EnumAccess, VariantAccess, Visitor};
 use serde::{Deserializer, Serializer};
 
 use super::{Act, Fault, FaultInfo, FaultSpec, Selects, Tag};
-use crate::plan::registry;
-use crate::plan::suite::{Step, Suite, ValidationError, lacks};
+use crate::registry;
+use crate::suite::{Step, Suite, ValidationError, lacks};
 
 /// Parses the keys of a fault.
 type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_serde::Error>;
@@ -22,7 +22,7 @@ pub struct FaultKind {
     /// Returns the nemesis of an act. Its type belongs to the layer of runs, which the planner does not know.
     pub nemesis: fn(&Act) -> Box<dyn Any>,
     pub(crate) type_id: TypeId,
-    pub(super) schema: fn(&mut SchemaGenerator) -> Schema,
+    pub schema: fn(&mut SchemaGenerator) -> Schema,
     pub(super) parse_options: Parse<FaultSpec>,
     pub(super) parse_act: Parse<Act>,
 }
@@ -41,11 +41,11 @@ impl FaultKind {
     }
 
     /// Whether it affects only one of its `nodes`, unless it has `at-once`.
-    pub(crate) fn chooses_one_node(&self) -> bool {
+    pub fn chooses_one_node(&self) -> bool {
         !matches!(self.info.selects, Selects::Together(_))
     }
 
-    pub(crate) fn has_option(&self, key: &str) -> bool {
+    pub fn has_option(&self, key: &str) -> bool {
         let schema = (self.schema)(&mut SchemaGenerator::default());
         schema.get("properties").is_some_and(|it| it.get(key).is_some())
     }

@@ -8,22 +8,22 @@ use rand::seq::SliceRandom;
 
 use super::selector::{Bindings, Selector, State, leader_role, require_leader};
 use super::{Act, FaultSpec, ProcessSpec};
-use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{Step, Suite, ValidationError};
+use crate::schedule::PlannedFault;
+use crate::suite::{Step, Suite, ValidationError};
 
 /// An entry of a suite with names of nodes in place of its selectors.
-pub(crate) struct BoundSpec {
-    pub(crate) spec: FaultSpec,
-    pub(crate) follows_leader: bool,
+pub struct BoundSpec {
+    pub spec: FaultSpec,
+    pub follows_leader: bool,
     /// The placeholder, unless the fault is drawn around the leader.
     pub(crate) leader: Option<String>,
     /// The role whose leader is meant.
-    pub(crate) role: Option<String>,
+    pub role: Option<String>,
 }
 
 impl BoundSpec {
     /// Binds `entry`, whose keys have the path `at`. Without `rng`, the first member is the placeholder.
-    pub(crate) fn new(
+    pub fn new(
         entry: &FaultSpec,
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
@@ -86,7 +86,7 @@ fn validate_selector(
 
 impl FaultSpec {
     /// Whether its only selector is the leader, and further nodes may join that.
-    pub(crate) fn is_drawn_around_leader(&self) -> bool {
+    pub fn is_drawn_around_leader(&self) -> bool {
         let ProcessSpec { nodes, at_once, .. } = self.common();
         let [word] = &nodes[..] else { return false };
         let Selector::State(State::Leader, role) = Selector::parse(word) else { return false };
@@ -106,11 +106,7 @@ impl Act {
 
 impl PlannedFault {
     /// Returns the nodes among which its leader is looked for.
-    pub(crate) fn electorate(
-        &self,
-        suite: &Suite,
-        at: &[Step],
-    ) -> Result<Vec<String>, ValidationError> {
+    pub fn electorate(&self, suite: &Suite, at: &[Step]) -> Result<Vec<String>, ValidationError> {
         self.role
             .as_ref()
             .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, at))
@@ -132,7 +128,7 @@ impl PlannedFault {
     }
 
     /// Returns this fault as one of `leader`, who leads now.
-    pub(crate) fn aimed_at(&self, leader: &str) -> PlannedFault {
+    pub fn aimed_at(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
             Some(placeholder) => self.act.swapped(placeholder, leader),
             None => self.act.clone(),
@@ -142,82 +138,8 @@ impl PlannedFault {
 
     /// Returns whether this fault holds the process of `node`, or may do so because that node may
     /// lead by then.
-    pub(crate) fn may_hold(&self, node: &String) -> bool {
+    pub fn may_hold(&self, node: &String) -> bool {
         let held = self.act.holds();
         held.contains(node) || self.leader.is_some() && !held.is_empty()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-    use crate::plan::Plan;
-
-    fn suite(faults: &str) -> Result<Suite, String> {
-        let text = format!(
-            "suite: x\ncluster: {{ nodes: 5, target: etcd }}\nworkloads:\n  - workload: {{ register: \
-             {{ keyspace: register }} }}\n    clients: 1\nphases: {{ warm-up: 1s, faults: 60s, \
-             recovery: 1s, quiesce: 1s }}\nfaults:\n{faults}"
-        );
-        Suite::parse("x.yaml", &text).map_err(|error| error.to_string())
-    }
-
-    #[test]
-    fn whoever_leads_takes_the_place_of_the_node_that_stands_for_it() {
-        let faults = "  - kill: { nodes: leader, at-once: minority, every: 3s, lasting: 1s }\n  \
-                      - partition: { shapes: [halves], nodes: leader, every: 3s, lasting: 1s }\n  \
-                      - wipe: { nodes: leader, every: 9s, lasting: 1s }\n  \
-                      - corruption: { nodes: leader, every: 9s, lasting: 1s }\n";
-        let plan = Plan::resolve(suite(faults).expect("a suite"), 1);
-        assert!(plan.faults.len() > 10);
-        for fault in &plan.faults {
-            let placeholder = fault.leader.as_ref().expect("each is one of the leader");
-            for leader in plan.suite.node_names() {
-                let aimed = fault.aimed_at(&leader);
-                match &aimed.act {
-                    act if matches!(act.kind(), "wipe" | "corruption") => {
-                        assert_eq!(act.nodes, [leader.as_str()])
-                    }
-                    act if act.kind() == "kill" => {
-                        assert!(act.nodes.contains(&leader) && act.nodes.len() == 2)
-                    }
-                    act => {
-                        let sides = act.sides().expect("halves");
-                        let minority =
-                            sides.iter().find(|side| side.len() == 2).expect("two of five");
-                        assert!(minority.contains(&leader.as_str()), "{act}");
-                    }
-                }
-                assert_eq!(aimed.act.swapped(placeholder, &leader), fault.act);
-            }
-        }
-    }
-
-    #[test]
-    fn no_other_fault_holds_a_process_while_the_leader_may_be_any() {
-        let faults = "  - kill: { nodes: leader, every: 2s, lasting: 1s }\n  \
-                      - pause: { every: 2s, lasting: 1s }\n";
-        let plan = Plan::resolve(suite(faults).expect("a suite"), 1);
-        let (kills, pauses): (Vec<_>, Vec<_>) =
-            plan.faults.iter().partition(|fault| fault.leader.is_some());
-        assert!(!kills.is_empty() && !pauses.is_empty());
-        for kill in kills {
-            assert!(pauses.iter().all(|it| it.at >= kill.end() || it.end() <= kill.at));
-            assert!(kill.lasting > Duration::ZERO);
-        }
-    }
-
-    #[test]
-    fn a_leader_that_nobody_knows_is_refused() {
-        let fault = "  - kill: { nodes: leader, every: 2s, lasting: 1s }\n";
-        let error = crate::plan::suite::smoke_with("", &[fault.trim_start_matches("  - ").trim()]);
-        assert!(error.expect_err("a mistake").contains("needs a target with a leader"));
-        let error =
-            suite("  - partition: { shapes: [swizzle], nodes: leader, at: 1s, lasting: 1s }\n");
-        assert!(error.expect_err("a mistake").contains("swizzle"));
-        let error = suite("  - kill: { nodes: 7, at: 1s, lasting: 1s }\n").expect_err("a mistake");
-        assert!(error.contains("a list of nodes, or `leader`"), "{error}");
     }
 }

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::direction::Direction;
 use super::{ProcessSpec, Scene};
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
-use crate::plan::shuffled;
-use crate::plan::suite::{Step, Suite, ValidationError, known_nodes};
+use crate::grudge::Grudge;
+use crate::impairment::Impairment;
+use crate::shuffled;
+use crate::suite::{Step, Suite, ValidationError, known_nodes};
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Impaired {
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub(crate) fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), ValidationError> {
+pub fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
         return Err(ValidationError::at(at, "has no effect on packets"));
     }
@@ -98,7 +98,7 @@ fn cut(shape: Shape, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
 
 /// Returns a cut of this shape, with `nodes` in a random order. *Requires* a shape other than
 /// [`Shape::Datacentre`].
-pub(crate) fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
+pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
     match shape {
@@ -127,29 +127,29 @@ pub(crate) fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Gr
 }
 
 /// The keys by which a network fault selects its links.
-pub(crate) struct LinkSelection<'a> {
-    pub(crate) common: ProcessSpec,
-    pub(crate) shapes: &'a [Shape],
-    pub(crate) groups: &'a [Vec<String>],
-    pub(crate) direction: Direction,
+pub struct LinkSelection<'a> {
+    pub common: ProcessSpec,
+    pub shapes: &'a [Shape],
+    pub groups: &'a [Vec<String>],
+    pub direction: Direction,
     /// Whether the links are those between the clients and the chosen nodes.
-    pub(crate) clients: bool,
+    pub clients: bool,
 }
 
 impl<'a> LinkSelection<'a> {
     /// Selects links between nodes, in both directions unless a shape has only one.
-    pub(crate) fn new(common: ProcessSpec, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
+    pub fn new(common: ProcessSpec, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
         LinkSelection { common, shapes, groups, direction: Direction::Both, clients: false }
     }
 
     /// Whether the node with the most links can stand for the leader. Between two equal sides, it may be on the
     /// wrong one for a direction.
-    pub(crate) fn draws_around_leader(&self) -> bool {
+    pub fn draws_around_leader(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 
     /// `shapes_key` is the fault's name for `shapes`.
-    pub(crate) fn validate(
+    pub fn validate(
         &self,
         shapes_key: &str,
         suite: &Suite,
@@ -222,19 +222,14 @@ impl<'a> LinkSelection<'a> {
 
     /// Returns the selected nodes if a shape splits them among themselves: all nodes, or several named ones of a
     /// target with roles. Otherwise a shape is drawn around one of them.
-    pub(crate) fn subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
+    pub fn subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
         let count = self.common.nodes.len();
         let names_roles = count > 1 && !follows_leader && !suite.roles().is_empty();
         (names_roles || count == suite.cluster.nodes).then(|| self.common.nodes.clone())
     }
 
     /// Returns the links between the groups, or those of `shape`, or else all links of the chosen nodes.
-    pub(crate) fn draw(
-        &self,
-        shape: Option<Shape>,
-        scene: &Scene<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Grudge {
+    pub fn draw(&self, shape: Option<Shape>, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
         let all = scene.suite.node_names();
         match (shape, &self.common.nodes[..]) {
             _ if self.clients => {
@@ -285,12 +280,12 @@ pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
 }
 
 /// Returns whether these are links between clients and nodes.
-pub(crate) fn reach_clients(links: &Grudge) -> bool {
+pub fn reach_clients(links: &Grudge) -> bool {
     links.nodes().contains(CLIENTS)
 }
 
 /// Lists links: `n1 ↔ n2, n1 → n3`, or `n1 n2 → clients`.
-pub(crate) fn describe_links(links: &Grudge) -> String {
+pub fn describe_links(links: &Grudge) -> String {
     let nodes: Vec<&str> = links.nodes().into_iter().filter(|it| *it != CLIENTS).collect();
     let has_requests = links.pairs().any(|(from, _)| from == CLIENTS);
     let has_replies = links.pairs().any(|(_, to)| to == CLIENTS);
@@ -339,7 +334,7 @@ fn groups_are_apart(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::seed::Seed;
+    use crate::seed::Seed;
 
     fn names(count: usize) -> Vec<String> {
         (1..=count).map(|number| format!("n{number}")).collect()

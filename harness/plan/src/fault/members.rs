@@ -10,22 +10,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::configuration::Weights;
-use crate::plan::schedule::PlannedFault;
+use crate::configuration::Weights;
+use crate::schedule::PlannedFault;
 
 /// The members of a cluster at some time of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Membership {
+pub struct Membership {
     /// The weight of each member.
-    pub(crate) weights: Weights,
+    pub weights: Weights,
     /// Nodes that are no members, and the weight with which each would join.
-    pub(crate) spares: Weights,
+    pub spares: Weights,
     /// Members that are not running, or that other faults hold.
-    pub(crate) busy: BTreeSet<String>,
+    pub busy: BTreeSet<String>,
     /// The largest number of replicas that any keyspace has in each data centre.
-    pub(crate) replicas: usize,
+    pub replicas: usize,
     /// The data centre of each node.
-    pub(crate) datacentres: BTreeMap<String, String>,
+    pub datacentres: BTreeMap<String, String>,
 }
 
 impl Membership {
@@ -34,32 +34,29 @@ impl Membership {
     }
 
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
-    pub(crate) fn can_replace(&self, lost: &str, spare: &str) -> bool {
+    pub fn can_replace(&self, lost: &str, spare: &str) -> bool {
         self.centre(lost) == self.centre(spare) && self.spares[spare] > 0
             || self.suffices_with(lost, 0) && self.suffices_with(spare, 0)
     }
 
     /// Whether enough members in the data centre of `node` hold keys if it has this weight.
-    pub(crate) fn suffices_with(&self, node: &str, weight: u32) -> bool {
+    pub fn suffices_with(&self, node: &str, weight: u32) -> bool {
         let weights =
             self.weights.iter().filter(|(other, _)| self.centre(other) == self.centre(node));
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
         others + usize::from(weight > 0) >= self.replicas
     }
 
-    pub(crate) fn free_members<'a>(
-        &'a self,
-        nodes: &'a [String],
-    ) -> impl Iterator<Item = &'a String> {
+    pub fn free_members<'a>(&'a self, nodes: &'a [String]) -> impl Iterator<Item = &'a String> {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
 
     /// Returns the first of `nodes` without which enough members hold keys.
-    pub(crate) fn dispensable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
+    pub fn dispensable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
         self.free_members(nodes).find(|node| self.suffices_with(node, 0))
     }
 
-    pub(crate) fn spare(&self, nodes: &[String]) -> Result<String, String> {
+    pub fn spare(&self, nodes: &[String]) -> Result<String, String> {
         let spare = nodes.iter().find(|node| self.spares.contains_key(*node));
         spare.cloned().ok_or_else(|| "there is no spare node".to_owned())
     }
@@ -71,7 +68,7 @@ impl PlannedFault {
     ///
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
     /// restart it before this one has ended.
-    pub(crate) fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
+    pub fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
         let is_reserved = |node: &String| {
             let mut holders = planned.iter().filter(|other| other.may_hold(node));
             !self.act.holds().is_empty()
@@ -100,7 +97,7 @@ impl PlannedFault {
 }
 
 /// Checks that the `members` who are not `lost` can still decide on a change.
-pub(crate) fn keeps_majority<'a>(
+pub fn keeps_majority<'a>(
     members: impl ExactSizeIterator<Item = &'a String>,
     lost: &[String],
 ) -> Result<(), String> {
@@ -110,201 +107,4 @@ pub(crate) fn keeps_majority<'a>(
         return Ok(());
     }
     Err(format!("{left} of {all} members would be left, which is not more than half"))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-    use crate::faults::{
-        lose_datacentre::LostDatacentre, replace::Replacement, reweigh::Reweighing,
-    };
-    use crate::plan::Plan;
-    use crate::plan::fault::Act;
-    use crate::plan::grudge::Grudge;
-    use crate::plan::suite::smoke_with;
-
-    fn names(names: &[&str]) -> Vec<String> {
-        names.iter().map(|&name| name.to_owned()).collect()
-    }
-
-    /// Returns a cluster of n1, n2, n3 and n4 with the weights 1, 1, 2 and 0, and the spare node n5.
-    fn now() -> Membership {
-        let weights = BTreeMap::from([("n1", 1), ("n2", 1), ("n3", 2), ("n4", 0)]);
-        Membership {
-            weights: weights.into_iter().map(|(node, weight)| (node.to_owned(), weight)).collect(),
-            spares: Weights::from([("n5".to_owned(), 1)]),
-            busy: BTreeSet::new(),
-            replicas: 3,
-            datacentres: BTreeMap::new(),
-        }
-    }
-
-    fn chosen(act: &Act, now: &Membership) -> String {
-        act.chosen(now).map_or_else(|why| why, |act| act.to_string())
-    }
-
-    #[test]
-    fn the_first_node_is_chosen_for_which_the_change_is_possible() {
-        let all = || names(&["n1", "n2", "n3", "n4", "n5"]);
-        let reweigh = |weight| {
-            Act::new::<crate::faults::reweigh::Reweigh>(Reweighing { nodes: all(), weight })
-        };
-        assert_eq!(chosen(&Act::new::<crate::faults::join::Join>(all()), &now()), "n5");
-        assert_eq!(
-            chosen(&Act::new::<crate::faults::leave::Leave>(all()), &now()),
-            "n4",
-            "three replicas need n1, n2 and n3"
-        );
-        assert_eq!(chosen(&Act::new::<crate::faults::remove::Remove>(all()), &now()), "n4");
-        assert_eq!(
-            chosen(
-                &Act::new::<crate::faults::replace::Replace>(Replacement {
-                    lost: all(),
-                    by: all()
-                }),
-                &now()
-            ),
-            "n1 by n5"
-        );
-        assert_eq!(chosen(&reweigh(1), &now()), "n3 weight=1");
-        assert_eq!(chosen(&reweigh(0), &now()), "no member can get the weight 0 now");
-    }
-
-    #[test]
-    fn a_change_that_is_impossible_now_says_why() {
-        let all = || names(&["n1", "n2"]);
-        let busy = Membership { busy: all().into_iter().collect(), ..now() };
-        assert_eq!(
-            chosen(&Act::new::<crate::faults::join::Join>(all()), &now()),
-            "there is no spare node"
-        );
-        assert_eq!(
-            chosen(&Act::new::<crate::faults::leave::Leave>(all()), &busy),
-            "no member can leave now"
-        );
-        assert_eq!(
-            chosen(&Act::new::<crate::faults::remove::Remove>(all()), &busy),
-            "no member can be removed now"
-        );
-        let lost = Act::new::<crate::faults::replace::Replace>(Replacement {
-            lost: all(),
-            by: names(&["n5"]),
-        });
-        assert_eq!(chosen(&lost, &busy), "no member can be lost now");
-    }
-
-    #[test]
-    fn members_are_lost_only_if_a_majority_is_left() {
-        let lose = |nodes| {
-            Act::new::<crate::faults::lose_datacentre::LoseDatacentre>(LostDatacentre {
-                datacentre: "west".to_owned(),
-                nodes,
-            })
-        };
-        assert_eq!(chosen(&lose(names(&["n4", "n5"])), &now()), "west: n4 n5");
-        assert!(
-            chosen(&lose(names(&["n3", "n4"])), &now()).starts_with("2 of 4 members would be left")
-        );
-        let two = Membership { weights: now().weights.into_iter().take(2).collect(), ..now() };
-        let replace = Act::new::<crate::faults::replace::Replace>(Replacement {
-            lost: names(&["n1"]),
-            by: names(&["n5"]),
-        });
-        assert!(chosen(&replace, &two).starts_with("1 of 2 members would be left"));
-    }
-
-    #[test]
-    fn a_replacement_keeps_the_replicas_of_each_data_centre() {
-        let west = "west".to_owned();
-        let datacentres = BTreeMap::from(["n3", "n5"].map(|node| (node.to_owned(), west.clone())));
-        let now = |replicas| Membership { datacentres: datacentres.clone(), replicas, ..now() };
-        let replace = |lost| {
-            Act::new::<crate::faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) })
-        };
-        assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");
-        assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(2)), "n3 by n5");
-        assert!(chosen(&replace(names(&["n1"])), &now(2)).contains("in another data centre"));
-    }
-
-    #[test]
-    fn a_spare_node_without_weight_replaces_only_a_member_that_could_leave() {
-        let now = Membership { spares: Weights::from([("n5".to_owned(), 0)]), ..now() };
-        let replace = |lost| {
-            Act::new::<crate::faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) })
-        };
-        assert_eq!(chosen(&replace(names(&["n1", "n4"])), &now), "n4 by n5");
-        assert!(chosen(&replace(names(&["n1"])), &now).ends_with("would hold keys"));
-    }
-
-    #[test]
-    fn a_change_that_can_never_be_made_is_refused() {
-        let refusal = |cluster: &str, faults: &[&str]| {
-            smoke_with(cluster, faults).err().unwrap_or_else(|| panic!("accepted: {faults:?}"))
-        };
-        let join = "join: { at: 1s, lasting: 5s }";
-        assert!(refusal("", &[join]).contains("add to the cluster: spares: 1"));
-        assert!(refusal("  spares: 5\n", &[join]).contains("cluster.spares: leaves no members"));
-        let reconfigure = "reconfigure: { weights: { n1: 2 }, at: 8s, lasting: 1s }";
-        let refused = refusal("  spares: 1\n", &[join, reconfigure]);
-        assert!(refused.contains("faults[1].reconfigure.weights") && refused.contains("`reweigh`"));
-    }
-
-    #[test]
-    fn no_two_changes_are_planned_for_the_same_time() {
-        let often = ["join", "leave", "replace"]
-            .map(|kind| format!("{kind}: {{ every: 1s, lasting: 1s }}"));
-        let suite = smoke_with("  spares: 1\n", &often.each_ref().map(String::as_str));
-        let suite = suite.unwrap_or_else(|error| panic!("{error}"));
-        for seed in 0..20 {
-            let faults = Plan::resolve(suite.clone(), seed).faults;
-            assert!(faults.len() > 3, "seed {seed}: {faults:?}");
-            assert!(faults.windows(2).all(|pair| pair[0].end() <= pair[1].at), "seed {seed}");
-        }
-    }
-
-    /// Returns a fault that lasts a second.
-    fn planned(act: Act, at_ms: u64) -> PlannedFault {
-        let (at, lasting) = (Duration::from_millis(at_ms), Duration::from_secs(1));
-        PlannedFault {
-            fault: 1,
-            spec: 0,
-            at,
-            after_operations: None,
-            lasting,
-            leader: None,
-            role: None,
-            act,
-        }
-    }
-
-    #[test]
-    fn a_member_that_a_later_fault_will_hold_is_not_hit_in_place_of_a_spare_node() {
-        let hit = |kill_at_ms| {
-            let kill = planned(Act::new::<crate::faults::kill::Kill>(names(&["n2"])), kill_at_ms);
-            planned(Act::new::<crate::faults::pause::Pause>(names(&["n5"])), 0)
-                .among_members(&now(), &[kill])
-                .act
-        };
-        assert_eq!(hit(999), Act::new::<crate::faults::pause::Pause>(names(&["n3"])));
-        assert_eq!(hit(1000), Act::new::<crate::faults::pause::Pause>(names(&["n2"])));
-    }
-
-    #[test]
-    fn a_fault_of_a_spare_node_hits_a_member_in_its_place() {
-        let hit = |act| planned(act, 0).among_members(&now(), &[]).act.to_string();
-        assert_eq!(
-            hit(Act::new::<crate::faults::kill::Kill>(names(&["n1", "n5"]))),
-            "n1 n3",
-            "n1 is killed already"
-        );
-        assert_eq!(hit(Act::new::<crate::faults::wipe::Wipe>("n2".to_owned())), "n2");
-        let all = names(&["n1", "n2", "n3", "n4", "n5"]);
-        let cut_off = |node: &str| {
-            hit(Act::new::<crate::faults::partition::Partition>(Grudge::isolate(node, &all)))
-        };
-        assert_eq!(cut_off("n5"), "n1 n3 n4 n5 | n2");
-        assert_eq!(cut_off("n4"), "n1 n2 n3 n5 | n4", "n5 is only on one side");
-    }
 }

@@ -9,58 +9,54 @@
 
 mod act;
 mod affected;
-mod catalogue;
+pub mod catalogue;
 mod definition;
-pub(crate) mod direction;
+pub mod direction;
 mod info;
 mod kind;
-mod leader;
-pub(crate) mod links;
-pub(crate) mod members;
+pub mod leader;
+pub mod links;
+pub mod members;
 mod pace;
-mod schema;
-pub(crate) mod selector;
+pub mod schema;
+pub mod selector;
 mod spec;
 mod victims;
 
 use std::time::Duration;
 
-pub(crate) use links::validate_impairment;
-pub use links::{Impaired, Shape};
-pub(crate) use members::Membership;
-pub use pace::Pace;
-pub(crate) use pace::{CommonOptions, Window, fault_options};
-pub(crate) use sandbox::disk::{Breakpoint, CorruptionMode};
-pub use sandbox::disk::{Decay, FileOperation, FilePattern, Point};
-pub use victims::{AtOnce, ProcessSpec};
-
-use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::Suite;
 pub use act::Act;
 pub use affected::Affected;
-pub(crate) use affected::affects;
 pub use catalogue::{Entry, Parameter, catalogue};
 pub use definition::{Fault, PlanData};
 pub use info::{ActInfo, Aim, FaultInfo, Offer, OptionsInfo, Selects, Tag};
 pub use kind::FaultKind;
+pub use leader::BoundSpec;
+pub use links::{Impaired, Shape, validate_impairment};
+pub use members::Membership;
+pub use pace::{CommonOptions, Pace, Window};
+pub use sandbox::disk::{Breakpoint, CorruptionMode, Decay, FileOperation, FilePattern, Point};
 pub use spec::FaultSpec;
+pub use victims::{AtOnce, ProcessSpec};
 
-pub(crate) use leader::BoundSpec;
+use crate::schedule::PlannedFault;
+use crate::suite::Suite;
+pub use crate::{affects, fault_options};
 
 /// The context in which a fault is drawn.
-pub(crate) struct Scene<'a> {
-    pub(crate) suite: &'a Suite,
+pub struct Scene<'a> {
+    pub suite: &'a Suite,
     /// Faults planned before.
-    pub(crate) planned: &'a [PlannedFault],
+    pub planned: &'a [PlannedFault],
     /// The window of time for which the fault is drawn.
-    pub(crate) window: Window,
+    pub window: Window,
     /// Whether the nodes depend on who leads, so that they may turn out to be any.
-    pub(crate) follows_leader: bool,
+    pub follows_leader: bool,
 }
 
 /// An act with its time within the window it was drawn for.
-pub(crate) struct TimedAct<A = Act> {
-    pub(crate) after: Duration,
-    pub(crate) lasting: Duration,
-    pub(crate) act: A,
+pub struct TimedAct<A = Act> {
+    pub after: Duration,
+    pub lasting: Duration,
+    pub act: A,
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
 
-use crate::plan::around;
-use crate::plan::suite::{DURATION_MAX, Phases, Step, Suite, ValidationError};
+use crate::around;
+use crate::suite::{DURATION_MAX, Phases, Step, Suite, ValidationError};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
@@ -21,9 +21,10 @@ const ROUND_MIN: Duration = Duration::from_millis(10);
 ///
 /// If one of its own keys selects nodes, name it after the struct: `selector: peers` for a list, or
 /// `selectors: groups` for a list of lists. With `flatten` of serde, errors would lose their line and column.
+#[macro_export]
 macro_rules! fault_options {
     ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* } $($selectors:tt)*) => {
-        $crate::plan::fault::fault_options! {
+        $crate::fault_options! {
             @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } $($selectors)*
         }
     };
@@ -37,13 +38,13 @@ macro_rules! fault_options {
         pub struct $name {
             /// Selects the nodes. Empty: any.
             #[serde(default, skip_serializing_if = "Vec::is_empty")]
-            #[serde(deserialize_with = "crate::plan::fault::selector::list")]
-            #[schemars(with = "crate::plan::schema::values::Selectors")]
+            #[serde(deserialize_with = "::plan::fault::selector::list")]
+            #[schemars(with = "::plan::schema::values::Selectors")]
             pub nodes: Vec<String>,
             /// How many of the selected nodes are affected at once; default: one.
-            #[serde(default, skip_serializing_if = "crate::plan::fault::AtOnce::is_one")]
+            #[serde(default, skip_serializing_if = "::plan::fault::AtOnce::is_one")]
             #[schemars(extend("default" = "one"))]
-            pub at_once: $crate::plan::fault::AtOnce,
+            pub at_once: $crate::fault::AtOnce,
             $($own)*
             /// Mean time from the end of one fault to the start of the next.
             #[serde(
@@ -51,7 +52,7 @@ macro_rules! fault_options {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
-            #[schemars(with = "crate::plan::schema::values::DurationText")]
+            #[schemars(with = "::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
             /// Or a fixed start time, relative to the start of the faults phase.
             #[serde(
@@ -59,39 +60,38 @@ macro_rules! fault_options {
                 with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
                 skip_serializing_if = "Option::is_none"
             )]
-            #[schemars(with = "crate::plan::schema::values::DurationText")]
+            #[schemars(with = "::plan::schema::values::DurationText")]
             pub at: Option<std::time::Duration>,
             /// Or the number of operations of the run after which the fault begins.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub after_operations: Option<u64>,
             /// Mean duration.
             #[serde(with = "jiff::fmt::serde::unsigned_duration::friendly::compact::required")]
-            #[schemars(with = "crate::plan::schema::values::DurationText")]
+            #[schemars(with = "::plan::schema::values::DurationText")]
             pub lasting: std::time::Duration,
         }
 
-        impl $crate::plan::fault::CommonOptions for $name {
+        impl $crate::fault::CommonOptions for $name {
             fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
                 let all = [("nodes", &mut self.nodes) $(, (stringify!($list), &mut self.$list))?].into_iter();
                 all$(.chain(self.$lists.iter_mut().map(|it| (stringify!($lists), it))))?.collect()
             }
 
-            fn set_pace(&mut self, pace: $crate::plan::fault::Pace) {
+            fn set_pace(&mut self, pace: $crate::fault::Pace) {
                 (self.every, self.at, self.lasting) = (pace.every, pace.at, pace.lasting);
             }
 
-            fn process(&self) -> $crate::plan::fault::ProcessSpec {
-                $crate::plan::fault::ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
+            fn process(&self) -> $crate::fault::ProcessSpec {
+                $crate::fault::ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
             }
 
-            fn pace(&self) -> $crate::plan::fault::Pace {
+            fn pace(&self) -> $crate::fault::Pace {
                 let $name { every, at, after_operations, lasting, .. } = *self;
-                $crate::plan::fault::Pace { every, at, after_operations, lasting }
+                $crate::fault::Pace { every, at, after_operations, lasting }
             }
         }
     };
 }
-pub(crate) use fault_options;
 
 /// The keys that every fault has.
 pub trait CommonOptions: std::fmt::Debug {
@@ -125,11 +125,11 @@ pub struct Pace {
 
 /// A period in which a fault is in force.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Window {
+pub struct Window {
     /// Begin, since the start of the run. With `after_operations`, the latest begin.
-    pub(crate) at: Duration,
-    pub(crate) lasting: Duration,
-    pub(crate) after_operations: Option<u64>,
+    pub at: Duration,
+    pub lasting: Duration,
+    pub after_operations: Option<u64>,
 }
 
 impl Pace {
@@ -157,7 +157,7 @@ impl Pace {
     }
 
     /// Returns this pace `times` as fast, if the fault comes repeatedly.
-    pub(crate) fn hastened(self, times: f64) -> Pace {
+    pub fn hastened(self, times: f64) -> Pace {
         let Some(every) = self.every else { return self };
         let lasting = self.lasting.div_f64(times).max(FAULT_MIN);
         Pace { every: Some(every.div_f64(times)), lasting, ..self }
@@ -210,7 +210,7 @@ impl Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::seed::Seed;
+    use crate::seed::Seed;
 
     const PHASES: Phases = Phases {
         warm_up: Duration::from_secs(2),

@@ -6,10 +6,10 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use super::{FaultInfo, FaultKind, FaultSpec, Selects};
-use crate::plan::registry;
+use crate::registry;
 
 /// A fault has exactly one of these keys.
-pub(super) const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
+pub const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
 
 impl JsonSchema for FaultSpec {
     fn schema_name() -> Cow<'static, str> {
@@ -30,7 +30,7 @@ impl JsonSchema for FaultSpec {
     }
 }
 
-pub(super) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
+pub fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
     let FaultInfo { about, example, .. } = fault.info;
     let mut schema = (fault.schema)(generator).to_value();
     schema["description"] = if example.is_empty() {
@@ -49,27 +49,4 @@ pub(super) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Val
             json!({ "const": [], "description": "This fault selects its nodes itself." });
     }
     schema
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    #[test]
-    fn each_fault_documents_exactly_the_keys_that_it_parses() {
-        for fault in registry::faults() {
-            let schema = (fault.schema)(&mut SchemaGenerator::default()).to_value();
-            let parsed = schema["properties"].as_object().unwrap().keys().map(String::as_str);
-            let parsed: BTreeSet<_> = parsed.chain(["at-once", "nodes"]).collect();
-            let documented = fault.entry().parameters.iter().map(|it| it.name).chain(TRIGGERS);
-            assert_eq!(
-                parsed,
-                documented.chain(["lasting", "at-once", "nodes"]).collect(),
-                "{}",
-                fault.info.name
-            );
-        }
-    }
 }

@@ -6,12 +6,12 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::plan::suite::{Step, Suite, ValidationError, lacks};
-use crate::plan::targets::Capability;
+use crate::suite::{Step, Suite, ValidationError, lacks};
+use crate::targets::Capability;
 
 /// One word in a list of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Selector<'a> {
+pub enum Selector<'a> {
     Node(&'a str),
     Role(&'a str),
     All,
@@ -21,7 +21,7 @@ pub(crate) enum Selector<'a> {
 
 /// Nodes that are known only during the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub enum State {
     Leader,
     Follower,
     Followers,
@@ -33,7 +33,7 @@ pub(crate) enum State {
 }
 
 impl<'a> Selector<'a> {
-    pub(crate) fn parse(word: &'a str) -> Selector<'a> {
+    pub fn parse(word: &'a str) -> Selector<'a> {
         let (head, role) =
             word.split_once(':').map_or((word, None), |(head, role)| (head, Some(role)));
         let state = match (head, role) {
@@ -65,7 +65,7 @@ pub(crate) fn refers_to_leader(word: &str) -> bool {
 }
 
 /// Returns the first role that `words` name as in `leader:ROLE`.
-pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
+pub fn leader_role(words: &[String]) -> Option<&str> {
     words.iter().find_map(|word| match Selector::parse(word) {
         Selector::State(_, role) => role,
         _ => None,
@@ -73,7 +73,7 @@ pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+pub fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
@@ -83,20 +83,20 @@ pub(crate) fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), Validatio
 
 /// The nodes that selectors stand for.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Bindings {
-    pub(crate) all: Vec<String>,
+pub struct Bindings {
+    pub all: Vec<String>,
     /// The nodes that states select from. If any selector refers to the leader, that is the first.
-    pub(crate) order: Vec<String>,
+    pub order: Vec<String>,
     /// How many nodes at the end of `order` are in roles that have another leader.
-    pub(crate) led_by_others: usize,
-    pub(crate) new_leader: Option<String>,
+    pub led_by_others: usize,
+    pub new_leader: Option<String>,
     /// All nodes that led at the last `await: leader`. A sharded cluster has several.
-    pub(crate) leaders: Vec<String>,
+    pub leaders: Vec<String>,
 }
 
 impl Bindings {
     /// Returns the bindings for `words` among `all` nodes, with the first node as the leader.
-    pub(crate) fn new(all: Vec<String>, words: &[String], suite: &Suite) -> Bindings {
+    pub fn new(all: Vec<String>, words: &[String], suite: &Suite) -> Bindings {
         // An unknown role is reported when its selector is resolved.
         let role = leader_role(words).and_then(|it| suite.nodes_of_role(it, &[]).ok());
         let order = all.iter().filter(|node| role.as_ref().is_none_or(|it| it.contains(node)));
@@ -131,7 +131,7 @@ impl Bindings {
     }
 
     /// Returns `spec` with names of nodes in place of all selectors. `at` is the path of its keys.
-    pub(crate) fn bind(
+    pub fn bind(
         &self,
         spec: &FaultSpec,
         suite: &Suite,
@@ -196,7 +196,7 @@ impl Bindings {
 
 impl FaultSpec {
     /// Returns the selectors in all its keys.
-    pub(crate) fn selector_words(&self) -> Vec<String> {
+    pub fn selector_words(&self) -> Vec<String> {
         self.clone().selectors().into_iter().flat_map(|(_, words)| std::mem::take(words)).collect()
     }
 }
@@ -218,13 +218,11 @@ impl OneOrMany {
 }
 
 /// Parses one selector, or a list of them.
-pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     OneOrMany::deserialize(deserializer).map(OneOrMany::into_list)
 }
 
 /// Parses groups, each as in [`list`].
-pub(crate) fn lists<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Vec<Vec<String>>, D::Error> {
+pub fn lists<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Vec<String>>, D::Error> {
     Ok(Vec::deserialize(deserializer)?.into_iter().map(OneOrMany::into_list).collect())
 }

@@ -11,7 +11,7 @@ use super::{
     Act, Aim, AtOnce, BoundSpec, CommonOptions, Fault, FaultInfo, OptionsInfo, Pace, ProcessSpec,
     Scene, Tag, TimedAct, kind,
 };
-use crate::plan::suite::{Step, Suite, ValidationError};
+use crate::suite::{Step, Suite, ValidationError};
 
 /// An entry of a suite's faults: its kind, options and schedule.
 pub struct FaultSpec(Box<dyn ErasedOptions>);
@@ -33,7 +33,7 @@ impl FaultSpec {
     }
 
     /// Returns the facts that follow from its options.
-    pub(crate) fn describe(&self) -> OptionsInfo {
+    pub fn describe(&self) -> OptionsInfo {
         self.0.describe()
     }
 
@@ -45,16 +45,16 @@ impl FaultSpec {
         tags
     }
 
-    pub(crate) fn has(&self, tag: Tag) -> bool {
+    pub fn has(&self, tag: Tag) -> bool {
         self.tags().contains(&tag)
     }
 
-    pub(crate) fn changes_members(&self) -> bool {
+    pub fn changes_members(&self) -> bool {
         self.has(Tag::ChangesMembers)
     }
 
     /// Checks the entry whose path in its file is `at`.
-    pub(crate) fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if self.is_skipped(suite) {
             return Ok(());
         }
@@ -67,25 +67,25 @@ impl FaultSpec {
     }
 
     /// Whether it has a condition that the target does not meet, so that the parser drops it.
-    pub(crate) fn is_skipped(&self, suite: &Suite) -> bool {
+    pub fn is_skipped(&self, suite: &Suite) -> bool {
         self.describe().condition.is_some_and(|it| !suite.cluster.supports(it))
     }
 
     /// Returns the keys that every fault has.
-    pub(crate) fn common(&self) -> ProcessSpec {
+    pub fn common(&self) -> ProcessSpec {
         self.0.keys().process()
     }
 
-    pub(crate) fn pace(&self) -> Pace {
+    pub fn pace(&self) -> Pace {
         self.0.keys().pace()
     }
 
-    pub(crate) fn set_pace(&mut self, pace: Pace) {
+    pub fn set_pace(&mut self, pace: Pace) {
         self.0.keys_mut().set_pace(pace);
     }
 
     /// Returns each list of selectors with its key, `nodes` first.
-    pub(crate) fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+    pub fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
         self.0.keys_mut().selectors()
     }
 
@@ -95,7 +95,7 @@ impl FaultSpec {
     }
 
     /// Whether the seed chooses the nodes, so that a member may replace a spare one.
-    pub(crate) fn affects_any(&self) -> bool {
+    pub fn affects_any(&self) -> bool {
         let selects_none = || {
             self.clone().selectors().iter().all(|(key, words)| *key == "peers" || words.is_empty())
         };
@@ -103,12 +103,12 @@ impl FaultSpec {
     }
 
     /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
-    pub(crate) fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    pub fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         self.0.draw(scene, rng)
     }
 
     /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
-    pub(crate) fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
+    pub fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
         match self.describe().aim {
@@ -125,7 +125,7 @@ impl FaultSpec {
             }
             Aim::Node | Aim::Never => {}
         }
-        crate::plan::through_yaml::parse_entry(&entry).expect("every fault has the key `nodes`")
+        crate::through_yaml::parse_entry(&entry).expect("every fault has the key `nodes`")
     }
 }
 

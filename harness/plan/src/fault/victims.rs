@@ -10,11 +10,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::pace::Window;
-use super::pace::fault_options;
 use super::{Pace, Scene, TimedAct};
-use crate::plan::schedule::PlannedFault;
-use crate::plan::shuffled;
-use crate::plan::suite::{Step, Suite, ValidationError};
+use crate::schedule::PlannedFault;
+use crate::suite::{Step, Suite, ValidationError};
+use crate::{fault_options, shuffled};
 
 fault_options! {
     /// Parameters of faults that kill or stop processes.
@@ -38,12 +37,12 @@ pub enum AtOnce {
 
 impl AtOnce {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
-    pub(crate) fn is_one(&self) -> bool {
+    pub fn is_one(&self) -> bool {
         *self == AtOnce::One
     }
 
     /// Returns how many of `nodes` nodes that are.
-    pub(crate) fn of(self, nodes: usize) -> usize {
+    pub fn of(self, nodes: usize) -> usize {
         match self {
             AtOnce::One => 1,
             AtOnce::Minority => (nodes.saturating_sub(1) / 2).max(1),
@@ -55,13 +54,13 @@ impl AtOnce {
 
 impl ProcessSpec {
     /// The fault of `nodes`, or of any if none is named, that comes at this pace.
-    pub(crate) fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
+    pub fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
         let Pace { every, at, after_operations, lasting } = pace;
         ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub(crate) fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
             return Err(ValidationError::at(
                 at,
@@ -72,7 +71,7 @@ impl ProcessSpec {
     }
 
     /// Draws an act on several nodes at once.
-    pub(crate) fn draw_group<A>(
+    pub fn draw_group<A>(
         &self,
         scene: &Scene<'_>,
         rng: &mut ChaCha8Rng,
@@ -83,17 +82,13 @@ impl ProcessSpec {
     }
 
     /// Draws an act for each chosen node.
-    pub(crate) fn draw_each(
-        &self,
-        scene: &Scene<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<String>> {
+    pub fn draw_each(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<String>> {
         self.victims(scene, rng).into_iter().map(|node| scene.whole(node)).collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub(crate) fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+    pub fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = scene.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
@@ -114,18 +109,18 @@ impl ProcessSpec {
 
 impl Scene<'_> {
     /// Returns this scene for a fault that may affect nodes which other faults hold.
-    pub(crate) fn unreserved(&self) -> Scene<'_> {
+    pub fn unreserved(&self) -> Scene<'_> {
         Scene { planned: &[], ..*self }
     }
 
     /// Returns `act` with a duration that fills the window.
-    pub(crate) fn whole<A>(&self, act: A) -> TimedAct<A> {
+    pub fn whole<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 
     /// Returns whether `other` may be in force during this window. Always true if either waits for
     /// operations, because its time is not known in advance.
-    pub(crate) fn meets(&self, other: &PlannedFault) -> bool {
+    pub fn meets(&self, other: &PlannedFault) -> bool {
         let Window { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)
     }

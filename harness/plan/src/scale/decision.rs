@@ -20,7 +20,7 @@ use super::policy::{Gauge, Policy};
 /// A change of the number of members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Action {
+pub enum Action {
     /// Nothing.
     Hold,
     /// One member is added.
@@ -41,9 +41,9 @@ impl fmt::Display for Action {
 
 /// An action with the reason for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Decision {
-    pub(crate) action: Action,
-    pub(crate) reason: String,
+pub struct Decision {
+    pub action: Action,
+    pub reason: String,
 }
 
 impl Decision {
@@ -54,7 +54,7 @@ impl Decision {
 
 /// Remembers what the decisions depend on besides the load of the moment.
 #[derive(Clone, Debug)]
-pub(crate) struct Scaler {
+pub struct Scaler {
     policy: Policy,
     /// Since when a figure has been above its threshold for growing.
     high_since: Option<Duration>,
@@ -65,12 +65,12 @@ pub(crate) struct Scaler {
 }
 
 impl Scaler {
-    pub(crate) fn new(policy: Policy) -> Scaler {
+    pub fn new(policy: Policy) -> Scaler {
         Scaler { policy, high_since: None, low_since: None, changed: None }
     }
 
     /// Returns what follows from the load `at` this time, which must not be before that of the last call.
-    pub(crate) fn decide(&mut self, now: &Observation) -> Decision {
+    pub fn decide(&mut self, now: &Observation) -> Decision {
         let decision = match &now.load {
             Ok(load) => self.weigh(now.at, load),
             Err(obstacle) => {

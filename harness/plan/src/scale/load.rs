@@ -10,15 +10,15 @@ use super::report::{Histogram, Report};
 
 /// What the members reported at one time, by name. `Err` says why a report is missing.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Survey {
-    pub(crate) members: BTreeMap<String, Result<Report, String>>,
+pub struct Survey {
+    pub members: BTreeMap<String, Result<Report, String>>,
     /// The change of members that is under way.
-    pub(crate) change: Option<String>,
+    pub change: Option<String>,
 }
 
 /// The load of a cluster in which all members work.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct Load {
+pub struct Load {
     pub(crate) members: usize,
     /// Requests of all members together.
     pub(crate) operations_per_second: f64,
@@ -44,7 +44,7 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
 
 /// Why the load says nothing now about the number of members that is needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Obstacle {
+pub enum Obstacle {
     /// A change of members is not complete.
     Changing(String),
     /// Members are down or silent, or have not been watched long enough.
@@ -60,15 +60,15 @@ impl fmt::Display for Obstacle {
 
 /// The load at one time.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Observation {
+pub struct Observation {
     /// Time since any fixed moment.
     pub(crate) at: Duration,
-    pub(crate) load: Result<Load, Obstacle>,
+    pub load: Result<Load, Obstacle>,
 }
 
 /// Turns counters into rates: remembers those of the last look.
 #[derive(Debug)]
-pub(crate) struct Meter {
+pub struct Meter {
     /// The nodes that may be added and removed.
     nodes: BTreeSet<String>,
     last: Option<(Duration, BTreeMap<String, Histogram>)>,
@@ -76,12 +76,12 @@ pub(crate) struct Meter {
 
 impl Meter {
     /// Returns a meter for a cluster to which `nodes` may be added, and from which they may be removed.
-    pub(crate) fn new(nodes: impl IntoIterator<Item = String>) -> Meter {
+    pub fn new(nodes: impl IntoIterator<Item = String>) -> Meter {
         Meter { nodes: nodes.into_iter().collect(), last: None }
     }
 
     /// Returns the load since the last call.
-    pub(crate) fn add(&mut self, at: Duration, survey: &Survey) -> Observation {
+    pub fn add(&mut self, at: Duration, survey: &Survey) -> Observation {
         let answered = survey.members.iter();
         let answered = answered
             .filter_map(|(node, told)| Some((node.clone(), told.as_ref().ok()?.latencies.clone())));

@@ -12,7 +12,7 @@ mod load;
 mod policy;
 mod report;
 
-pub(crate) use decision::{Action, Decision, Scaler};
-pub(crate) use load::{Meter, Observation, Survey};
+pub use decision::{Action, Decision, Scaler};
+pub use load::{Meter, Observation, Survey};
 pub use policy::{LatencyThresholds, Policy, Thresholds};
-pub(crate) use report::Report;
+pub use report::Report;

@@ -10,8 +10,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::load::Load;
-use crate::plan::schema::values::DurationText;
-use crate::plan::suite::{DURATION_MAX, ValidationError, steps};
+use crate::schema::values::DurationText;
+use crate::suite::{DURATION_MAX, ValidationError, steps};
 
 /// The shortest interval between two looks at the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
@@ -150,7 +150,7 @@ impl Policy {
     }
 
     /// Returns the first contradiction in this policy, with its path from the policy on.
-    pub(crate) fn validate(&self) -> Result<(), ValidationError> {
+    pub fn validate(&self) -> Result<(), ValidationError> {
         if self.min == 0 {
             return Err(ValidationError::at(
                 steps!["min"],
@@ -199,7 +199,7 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::suite::display;
+    use crate::suite::display;
 
     const SOUND: &str = "{ min: 3, max: 5, operations: { grow: 100, shrink: 40 }, for: 5s }";
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// The report of one member.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Report {
+pub struct Report {
     /// The latencies of its requests since its start.
     pub(super) latencies: Histogram,
     /// Bytes of its tables, and of the writes that are only in its log.
@@ -20,7 +20,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// Parses the reply to `INFO`. An error names the field that is missing or unreadable.
-    pub(crate) fn parse(info: &str) -> Result<Report, String> {
+    pub fn parse(info: &str) -> Result<Report, String> {
         let fields: BTreeMap<&str, &str> =
             info.lines().filter_map(|line| line.split_once(':')).collect();
         let text = |name: &str| {

@@ -6,7 +6,7 @@ use super::{ScenarioStep, Selection, Trigger};
 
 impl ScenarioStep {
     /// Returns the words that complete "while it …".
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             ScenarioStep::Start(fault) => {
                 format!("started the fault `{}`", fault.spec.kind())

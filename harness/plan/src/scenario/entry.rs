@@ -5,17 +5,16 @@ use std::time::Duration;
 use itertools::Itertools as _;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use rand::RngExt;
-
 use rand::rngs::ChaCha8Rng;
 
 use super::{LIBRARY, ScenarioAct, ScenarioStep};
-use crate::plan::fault::{
+use crate::fault::{
     ActInfo, AtOnce, CommonOptions, Fault, FaultInfo, OptionsInfo, ProcessSpec, Scene, Selects,
     Tag, TimedAct, fault_options,
 };
-use crate::plan::schema::values::DurationText;
-use crate::plan::suite::{Step, Suite, ValidationError, different_nodes};
-use crate::plan::targets::Capability;
+use crate::schema::values::DurationText;
+use crate::suite::{Step, Suite, ValidationError, different_nodes};
+use crate::targets::Capability;
 
 fault_options! {
     /// Parameters of a scenario.
@@ -48,7 +47,7 @@ fault_options! {
 
 impl ScenarioSpec {
     /// Returns its own steps, or else those in the library.
-    pub(crate) fn steps(&self) -> &[ScenarioStep] {
+    pub fn steps(&self) -> &[ScenarioStep] {
         let named = self.name.as_ref().and_then(|name| LIBRARY.get(name));
         named.filter(|_| self.steps.is_empty()).unwrap_or(&self.steps)
     }
@@ -69,7 +68,7 @@ impl ScenarioSpec {
     }
 }
 
-pub(crate) struct Scenario;
+pub struct Scenario;
 
 impl Fault for Scenario {
     type Options = ScenarioSpec;

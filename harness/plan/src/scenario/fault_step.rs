@@ -8,11 +8,11 @@ use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::plan::configuration::Reconfiguration;
-use crate::plan::fault::selector::{Bindings, Selector, State, refers_to_leader};
-use crate::plan::fault::{FaultSpec, Scene, Tag, TimedAct, Window};
-use crate::plan::seed::Seed;
-use crate::plan::suite::{Suite, ValidationError};
+use crate::configuration::Reconfiguration;
+use crate::fault::selector::{Bindings, Selector, State, refers_to_leader};
+use crate::fault::{FaultSpec, Scene, Tag, TimedAct, Window};
+use crate::seed::Seed;
+use crate::suite::{Suite, ValidationError};
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
 const NOMINAL_DURATION: &str = "2m";
@@ -23,13 +23,13 @@ pub(super) type Written = BTreeMap<String, BTreeMap<String, Value>>;
 /// A step that starts a fault.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "Written")]
-pub(crate) struct FaultStep {
-    pub(crate) spec: Box<FaultSpec>,
+pub struct FaultStep {
+    pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
-    pub(crate) label: String,
+    pub label: String,
     /// Whether it need not take effect in every round.
-    pub(crate) is_optional: bool,
-    pub(crate) has_duration: bool,
+    pub is_optional: bool,
+    pub has_duration: bool,
     /// Plans repeat the step as the user wrote it.
     written: Written,
 }
@@ -54,7 +54,7 @@ impl TryFrom<Written> for FaultStep {
         let has_duration = keys.contains_key("lasting");
         keys.insert("at".to_owned(), json!("0s"));
         keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
-        let spec = Box::new(crate::plan::through_yaml::parse_entry(&json!({ &kind: keys }))?);
+        let spec = Box::new(crate::through_yaml::parse_entry(&json!({ &kind: keys }))?);
         Ok(FaultStep { spec, label, is_optional, has_duration, written })
     }
 }
@@ -66,7 +66,7 @@ impl Serialize for FaultStep {
 }
 
 impl FaultStep {
-    pub(crate) fn set_label(&mut self, label: String) {
+    pub fn set_label(&mut self, label: String) {
         for keys in self.written.values_mut() {
             keys.insert("as".to_owned(), json!(label));
         }
@@ -74,7 +74,7 @@ impl FaultStep {
     }
 
     /// Returns the step with another value for one of its fault's keys.
-    pub(crate) fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
+    pub fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
         let mut written = self.written.clone();
         for keys in written.values_mut() {
             keys.insert(key.to_owned(), value.clone());
@@ -85,7 +85,7 @@ impl FaultStep {
     /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
     /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite. A corruption that a node
     /// keeps needs fixed nodes for the same reason.
-    pub(crate) fn resolve_overlapping_selectors(
+    pub fn resolve_overlapping_selectors(
         &mut self,
         bindings: &Bindings,
         suite: &Suite,
@@ -113,7 +113,7 @@ impl FaultStep {
     }
 
     /// Whether the step names its nodes, so that they are the same in every round.
-    pub(crate) fn has_fixed_nodes(&self) -> bool {
+    pub fn has_fixed_nodes(&self) -> bool {
         let words = self.spec.selector_words();
         !words.is_empty() && words.iter().all(|it| Selector::parse(it).state().is_none())
     }
@@ -128,7 +128,7 @@ impl FaultStep {
     }
 
     /// Draws the acts with the nodes of one round.
-    pub(crate) fn draw(
+    pub fn draw(
         &self,
         bindings: &Bindings,
         suite: &Suite,

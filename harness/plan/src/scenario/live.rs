@@ -5,23 +5,23 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::{ScenarioAct, ScenarioStep};
-use crate::plan::Plan;
-use crate::plan::fault::Tag;
-use crate::plan::fault::selector::Bindings;
-use crate::plan::suite::{DURATION_MAX, Suite, ValidationError};
-use crate::plan::through_yaml::parse_entry;
+use crate::Plan;
+use crate::fault::Tag;
+use crate::fault::selector::Bindings;
+use crate::suite::{DURATION_MAX, Suite, ValidationError};
+use crate::through_yaml::parse_entry;
 
 /// The steps that a session has taken.
 #[derive(Default)]
-pub(crate) struct Recording {
-    pub(crate) steps: Vec<ScenarioStep>,
+pub struct Recording {
+    pub steps: Vec<ScenarioStep>,
     /// The time that the `await` steps took.
-    pub(crate) awaited: Duration,
+    pub awaited: Duration,
 }
 
 impl Recording {
     /// Returns `suite` with these steps as its only faults.
-    pub(crate) fn to_suite(&self, suite: &Suite) -> Suite {
+    pub fn to_suite(&self, suite: &Suite) -> Suite {
         let mut suite = with_scenario(suite, &self.steps, self.time_limit());
         if self.steps.iter().all(|it| it.fault().is_none()) {
             suite.faults.clear();
@@ -42,7 +42,7 @@ impl Recording {
 }
 
 /// Checks the rules that span several steps, such as that only a minority is ever corrupted.
-pub(crate) fn validate_together(
+pub fn validate_together(
     steps: &[ScenarioStep],
     bindings: &Bindings,
     suite: &Suite,
@@ -68,13 +68,13 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 impl Plan {
     /// Returns a plan whose nodes are prepared for faults with these `tags`. Its timeline stands still at its only
     /// fault, an empty scenario, which gets the same seed as that of [`Recording::to_suite`].
-    pub(crate) fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
+    pub fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<super::Scenario>(|it| it.live_tags = Some(tags));
         plan
     }
 
-    pub(crate) fn live_scenario(&self) -> Option<&ScenarioAct> {
+    pub fn live_scenario(&self) -> Option<&ScenarioAct> {
         self.faults.first()?.act.scenario().filter(|it| it.live_tags.is_some())
     }
 }

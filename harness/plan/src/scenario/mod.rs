@@ -6,33 +6,34 @@
 mod description;
 mod entry;
 mod fault_step;
-pub(crate) mod live;
+pub mod live;
 mod validate;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
-use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use jiff::fmt::serde::unsigned_duration::friendly::compact::{
+    optional as maybe_duration, required as duration,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::entry::Scenario;
-pub(crate) use self::fault_step::FaultStep;
-pub(crate) use self::validate::{validate, validate_step};
-use crate::plan::fault::selector::{self, Bindings, Selector};
-use crate::plan::fault::{FilePattern, Tag};
-use crate::plan::schema::values::{DurationText, Selectors};
-use crate::plan::suite::{Suite, ValidationError};
+pub use self::entry::Scenario;
+pub use self::fault_step::FaultStep;
+pub use self::validate::{validate, validate_step};
+use crate::fault::selector::{Bindings, Selector};
+use crate::fault::{FilePattern, Tag, selector};
+use crate::schema::values::{DurationText, Selectors};
+use crate::suite::{Suite, ValidationError};
 
 /// The name of the evidence that holds the round in which a scenario started a fault.
-pub(crate) const ROUND: &str = "scenario round";
+pub const ROUND: &str = "scenario round";
 /// The name of the evidence that counts a scenario's complete rounds.
-pub(crate) const ROUNDS_COMPLETED: &str = "rounds completed";
+pub const ROUNDS_COMPLETED: &str = "rounds completed";
 
 /// The built-in scenarios by name.
-pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
+pub static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
     let yaml = serde_yaml::Deserializer::from_str(include_str!("library.yaml"));
     serde_yaml::with::singleton_map_recursive::deserialize(yaml).expect("tests parse the library")
 });
@@ -41,30 +42,30 @@ pub(crate) static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyL
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ScenarioAct {
-    pub(crate) name: String,
+    pub name: String,
     /// The nodes that it reserves, which are all, because any step may target any node.
-    pub(crate) reserved: Vec<String>,
-    pub(crate) nodes: Vec<String>,
-    pub(crate) seed: u64,
+    pub reserved: Vec<String>,
+    pub nodes: Vec<String>,
+    pub seed: u64,
     #[serde(default)]
-    pub(crate) repeat: bool,
+    pub repeat: bool,
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    pub(crate) timeout: Option<Duration>,
+    pub timeout: Option<Duration>,
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    pub(crate) overtime: Option<Duration>,
+    pub overtime: Option<Duration>,
     /// Every round repeats the random choices of the round with this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) round: Option<usize>,
-    pub(crate) steps: Vec<ScenarioStep>,
+    pub round: Option<usize>,
+    pub steps: Vec<ScenarioStep>,
     /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
     #[serde(skip)]
-    pub(crate) live_tags: Option<Vec<Tag>>,
+    pub live_tags: Option<Vec<Tag>>,
 }
 
 /// One step of a scenario.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ScenarioStep {
+pub enum ScenarioStep {
     /// Injects a fault. `as` gives it a label, and `optional: true` lets it take effect in only one round.
     Start(#[schemars(with = "fault_step::Written")] FaultStep),
     /// Heals the oldest active fault of this kind, or the one with this label.
@@ -92,7 +93,7 @@ pub(crate) enum ScenarioStep {
 /// An event that a scenario waits for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) enum Trigger {
+pub enum Trigger {
     /// There is a leader. `leader`, `follower` and `others` are bound again.
     Leader,
     /// A node other than `leader` is the leader. It becomes `new-leader`.
@@ -137,14 +138,14 @@ pub(crate) enum Trigger {
 
 /// Nodes by name, role or state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Selection(
+pub struct Selection(
     #[serde(deserialize_with = "selector::list")]
     #[schemars(with = "Selectors")]
     Vec<String>,
 );
 
 impl Selection {
-    pub(crate) fn nodes(
+    pub fn nodes(
         &self,
         bindings: &Bindings,
         suite: &Suite,
@@ -158,7 +159,7 @@ impl Selection {
 
 impl Trigger {
     /// Returns the nodes that end a wait for a leader when they lead.
-    pub(crate) fn candidates(
+    pub fn candidates(
         &self,
         bindings: &Bindings,
         suite: &Suite,
@@ -182,16 +183,16 @@ impl Default for Selection {
 
 impl ScenarioStep {
     /// Returns the fault that this step starts.
-    pub(crate) fn fault(&self) -> Option<&FaultStep> {
+    pub fn fault(&self) -> Option<&FaultStep> {
         if let ScenarioStep::Start(fault) = self { Some(fault) } else { None }
     }
 
-    pub(crate) fn is_wait(&self) -> bool {
+    pub fn is_wait(&self) -> bool {
         matches!(self, ScenarioStep::Await(_) | ScenarioStep::Sleep(_) | ScenarioStep::SleepUpTo(_))
     }
 
     /// Returns the tags that it adds to its scenario.
-    pub(crate) fn tags(&self) -> Vec<Tag> {
+    pub fn tags(&self) -> Vec<Tag> {
         match self {
             ScenarioStep::Start(fault) => fault.spec.tags(),
             ScenarioStep::Await(Trigger::File { .. }) => vec![Tag::InterceptsDisk],
@@ -205,14 +206,14 @@ impl ScenarioStep {
     }
 
     /// Whether a round can only begin once the leader is known.
-    pub(crate) fn needs_leader(&self) -> bool {
+    pub fn needs_leader(&self) -> bool {
         matches!(self, ScenarioStep::Await(Trigger::Leader | Trigger::NewLeader))
             || self.awaited_role().is_some()
             || self.selector_words().iter().any(|it| selector::refers_to_leader(it))
     }
 
     /// Returns the role for whose leader this step waits.
-    pub(crate) fn awaited_role(&self) -> Option<&str> {
+    pub fn awaited_role(&self) -> Option<&str> {
         match self {
             ScenarioStep::Await(Trigger::LeaderOf(role) | Trigger::NewLeaderOf(role)) => Some(role),
             _ => None,
@@ -236,7 +237,7 @@ impl ScenarioStep {
 
 /// Returns the bindings of `steps` among `nodes`, with the first possible node as the leader. They hold until the
 /// next `await: leader`.
-pub(crate) fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
+pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
     let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
     let words: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
     let mut bindings = Bindings::new(nodes, &words, suite);

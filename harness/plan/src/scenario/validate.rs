@@ -3,13 +3,13 @@
 use regex_lite::Regex;
 
 use super::{ScenarioStep, Trigger};
-use crate::plan::fault::Tag;
-use crate::plan::fault::selector::{Bindings, require_leader};
-use crate::plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
-use crate::plan::targets::Capability;
+use crate::fault::Tag;
+use crate::fault::selector::{Bindings, require_leader};
+use crate::suite::{DURATION_MAX, Suite, ValidationError, steps};
+use crate::targets::Capability;
 
 /// Checks `steps` for a round among `nodes`. The path of a mistake begins at the key `steps`.
-pub(crate) fn validate(
+pub fn validate(
     steps: &[ScenarioStep],
     nodes: Vec<String>,
     suite: &Suite,
@@ -40,7 +40,7 @@ pub(crate) fn validate(
 }
 
 /// Checks one step. `active` has the labels of the faults that it may stop.
-pub(crate) fn validate_step<'s>(
+pub fn validate_step<'s>(
     step: &'s ScenarioStep,
     bindings: &mut Bindings,
     active: &mut Vec<&'s str>,

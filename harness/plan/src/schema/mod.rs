@@ -2,10 +2,7 @@
 //!
 //! It is derived from the types that parse a suite, and their doc comments are its descriptions. What
 //! depends on other values, such as `w` being at most `n`, is left to validation.
-
-#[cfg(test)]
-mod tests;
-pub(crate) mod values;
+pub mod values;
 
 use regex_lite::Regex;
 use schemars::Schema;
@@ -13,10 +10,10 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use serde_json::{Value, json};
 
-use crate::plan::suite::Suite;
+use crate::suite::Suite;
 
 /// Returns the schema, in draft 7 of JSON Schema.
-pub(crate) fn schema() -> Value {
+pub fn schema() -> Value {
     let link = Regex::new(r"\[(`[^`]+`)\](\([^)]*\))?").expect("the pattern is valid");
     let settings =
         SchemaSettings::draft07().with_transform(RecursiveTransform(move |schema: &mut Schema| {

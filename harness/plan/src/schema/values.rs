@@ -3,14 +3,14 @@
 use std::borrow::Cow;
 
 use checker::Reason;
-pub(crate) use sandbox::schema::DurationText;
+pub use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
-use crate::plan::configuration::WEIGHT_MAX;
+use crate::configuration::WEIGHT_MAX;
 
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
-        pub(crate) struct $name;
+        pub struct $name;
 
         impl JsonSchema for $name {
             fn schema_name() -> Cow<'static, str> {
@@ -75,5 +75,5 @@ schemas! { |generator|
             "reason": { "description": "Why the gap is acceptable.", "type": "string" },
         },
     }
-    TargetName = { "enum": crate::plan::registry::target_names() }
+    TargetName = { "enum": crate::registry::target_names() }
 }

@@ -11,17 +11,17 @@
 use std::collections::BTreeMap;
 
 use super::{ClusterSpec, Placement, Step, Suite, ValidationError, known_nodes, steps};
-use crate::plan::configuration::Site;
-use crate::plan::fault::{Impaired, validate_impairment};
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
+use crate::configuration::Site;
+use crate::fault::{Impaired, validate_impairment};
+use crate::grudge::Grudge;
+use crate::impairment::Impairment;
 
 /// Nodes, by the name of the data centre or rack that they are in.
 pub type Places = BTreeMap<String, Vec<String>>;
 
 impl Suite {
     /// Returns the data centre and rack of a node. Both are empty if the suite names none.
-    pub(crate) fn site(&self, node: &str) -> Site {
+    pub fn site(&self, node: &str) -> Site {
         let place = |places: &Places| {
             let place = places.iter().find(|(_, nodes)| nodes.iter().any(|it| it == node));
             place.map_or_default(|(name, _)| name.clone())
@@ -30,12 +30,12 @@ impl Suite {
     }
 
     /// Returns the data centres and racks of all nodes.
-    pub(crate) fn sites(&self) -> BTreeMap<String, Site> {
+    pub fn sites(&self) -> BTreeMap<String, Site> {
         self.node_names().iter().map(|node| (node.clone(), self.site(node))).collect()
     }
 
     /// Returns the nodes that clients with this placement may use.
-    pub(crate) fn nodes_of(&self, placement: &Placement) -> Vec<String> {
+    pub fn nodes_of(&self, placement: &Placement) -> Vec<String> {
         match placement {
             Placement::Any | Placement::PerNode => self.client_nodes(),
             Placement::Role(name) => self.nodes_of_role(name, &[]).unwrap_or_default(),
@@ -49,27 +49,27 @@ impl Suite {
 
     /// Returns the links between nodes of different data centres, with their impairment. `None` if
     /// they are as good as those within one.
-    pub(crate) fn wan(&self) -> Option<Impaired> {
+    pub fn wan(&self) -> Option<Impaired> {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
         Some(Impaired { links: Grudge::split(&centres), how: self.cluster.wan? })
     }
 
     /// Returns all links between nodes with their permanent impairment, if they have one.
-    pub(crate) fn lan(&self) -> Option<Impaired> {
+    pub fn lan(&self) -> Option<Impaired> {
         self.cluster.lan.map(|how| Impaired { links: Grudge::shatter(&self.node_names()), how })
     }
 }
 
 impl ClusterSpec {
     /// Returns the impairments that last for the whole run, with their keys.
-    pub(crate) fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
+    pub fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
         [("wan", self.wan), ("lan", self.lan)]
             .into_iter()
             .filter_map(|(key, how)| Some((key, how?)))
     }
 
     /// Removes the last node, and its data centre if it was the last one there.
-    pub(crate) fn remove_last_node(&mut self) {
+    pub fn remove_last_node(&mut self) {
         let last = format!("n{}", self.nodes);
         self.nodes -= 1;
         self.hosts.remove(&last);
@@ -83,7 +83,7 @@ impl ClusterSpec {
 }
 
 /// Divides the `replicas` of a key among the data centres, as evenly as their nodes allow.
-pub(crate) fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, usize> {
+pub fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, usize> {
     let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
     let turns =
         (0..rounds).flat_map(|round| datacentres.iter().filter(move |it| round < it.1.len()));
@@ -95,7 +95,7 @@ pub(crate) fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap
 }
 
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
-pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
     places(suite, &cluster.racks, steps!["cluster", "racks"])?;
@@ -143,11 +143,7 @@ fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), ValidationE
 }
 
 /// Requires that the cluster has this data centre.
-pub(crate) fn known_datacentre(
-    suite: &Suite,
-    name: &str,
-    at: &[Step],
-) -> Result<(), ValidationError> {
+pub fn known_datacentre(suite: &Suite, name: &str, at: &[Step]) -> Result<(), ValidationError> {
     let centres = &suite.cluster.datacentres;
     if centres.contains_key(name) {
         return Ok(());
@@ -159,66 +155,4 @@ pub(crate) fn known_datacentre(
         format!("there are: {}", known.join(", "))
     };
     Err(ValidationError::at(at, format!("there is no data centre `{name}`")).help(help))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::suite::smoke_with;
-
-    const CENTRES: &str = "  datacentres: { east: [n1, n2, n3], west: [n4, n5] }\n";
-
-    fn suite(of_cluster: &str) -> Result<Suite, String> {
-        smoke_with(of_cluster, &["kill: { every: 3s, lasting: 1s }"])
-    }
-
-    #[test]
-    fn each_node_is_in_one_data_centre() {
-        let refusal = |of_cluster: &str| suite(of_cluster).expect_err("a mistake");
-        for (centres, told) in [
-            ("{ east: [n1, n9] }", "cluster.datacentres.east[1]: there is no node `n9`"),
-            ("{ east: [n1, n2], west: [n2] }", "west[0]: node `n2` is in `east` already"),
-            ("{ east: [n1, n1] }", "east[1]: node `n1` is in `east` already"),
-            ("{ east: [n1, n2, n3, n4] }", "cluster.datacentres: node `n5` is in none of them"),
-            ("{ east: [] }", "cluster.datacentres.east: names no node"),
-            ("{ 'the east': [n1] }", "not \"the east\""),
-        ] {
-            let refused = refusal(&format!("  datacentres: {centres}\n"));
-            assert!(refused.contains(told), "{centres}: {refused}");
-        }
-        let refused = refusal(&format!("{CENTRES}  racks: {{ r1: [n1], r2: [n1] }}\n"));
-        assert!(refused.contains("racks.r2[0]: node `n1` is in `r1` already"), "{refused}");
-    }
-
-    #[test]
-    fn links_between_data_centres_are_those_from_one_to_another() {
-        let text = format!("{CENTRES}  wan: {{ delay: 5ms, loss: 0.001 }}\n");
-        let wan = suite(&text).expect("valid").wan().expect("it is impaired");
-        assert_eq!(wan.links.pairs().count(), 2 * 3 * 2);
-        assert!(wan.links.cuts("n1", "n4") && wan.links.cuts("n4", "n1"));
-        assert!(!wan.links.cuts("n1", "n2"));
-        let refused = suite("  wan: { delay: 5ms }\n").expect_err("a mistake");
-        assert!(refused.contains("cluster.wan: needs at least two data centres"), "{refused}");
-        let refused = suite(&format!("{CENTRES}  wan: {{ loss: 2 }}\n"));
-        assert!(refused.expect_err("a mistake").contains("cluster.wan.loss: must be a fraction"));
-    }
-
-    #[test]
-    fn a_lan_impairs_every_link() {
-        let lan = suite("  lan: { delay: 5ms, tail: 2ms }\n").unwrap().lan().unwrap();
-        assert_eq!(lan.links.pairs().count(), 5 * 4);
-        let refused = suite("  lan: { tail: 2ms }\n").unwrap_err();
-        assert!(refused.contains("cluster.lan.tail: needs a delay"), "{refused}");
-    }
-
-    #[test]
-    fn a_node_is_where_the_suite_says() {
-        let text = format!("{CENTRES}  racks: {{ r1: [n1, n4] }}\n");
-        let valid = suite(&text).expect("valid");
-        let place = |node: &str| {
-            let Site { datacentre, rack } = valid.site(node);
-            format!("{datacentre} {rack}")
-        };
-        assert_eq!((place("n4").as_str(), place("n3").as_str()), ("west r1", "east "));
-    }
 }

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use super::store_options;
-use super::{ClusterSpec, Suite};
-use crate::plan::targets::{Capability, DEFAULT_PORT, TargetSpec};
 use settings::{Keyspace, Limits};
+
+use super::{ClusterSpec, Suite, store_options};
+use crate::targets::{Capability, DEFAULT_PORT, TargetSpec};
 
 impl Suite {
     /// Unsets the keys that have their default, unless that depends on the target's capabilities.

@@ -3,12 +3,10 @@
 use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
-
 use results::UPGRADE_HELP;
 
-use super::ValidationError;
 use super::locate::{Step, locate};
-use super::store_options;
+use super::{ValidationError, store_options};
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
@@ -28,7 +26,7 @@ impl std::error::Error for SuiteError {}
 
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
-    pub(crate) fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
+    pub fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
         let (message, position) = super::parser_error::split(error);
         let (line, column) = position.unwrap_or((1, 1));
         let help = if indented_by_tab(text, line) {
@@ -47,7 +45,7 @@ impl SuiteError {
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
-    pub(crate) fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
+    pub fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
         mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
         let (line, column) = nearest(text, &mistake.path);
         SuiteError {
@@ -61,7 +59,7 @@ impl SuiteError {
     }
 
     /// Returns the error with `context` before its message.
-    pub(crate) fn with_context(self, context: &str) -> SuiteError {
+    pub fn with_context(self, context: &str) -> SuiteError {
         SuiteError { message: format!("{context}: {}", self.message), ..self }
     }
 

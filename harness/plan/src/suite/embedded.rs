@@ -219,10 +219,9 @@ impl Embedded {
     }
 }
 
-/// Parses the suite `smoke` with additional lines in `cluster`, and `faults` instead of its own.
+/// For tests: parses the suite `smoke` with additional lines in `cluster`, and `faults` instead of its own.
 /// Returns the error message if it is refused.
-#[cfg(test)]
-pub(crate) fn smoke_with(of_cluster: &str, faults: &[&str]) -> Result<super::Suite, String> {
+pub fn smoke_with(of_cluster: &str, faults: &[&str]) -> Result<super::Suite, String> {
     let text = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{of_cluster}"), 1);
     let (above, _) = text.split_once("faults:\n").expect("it has faults");
     let faults: Vec<String> = faults.iter().map(|fault| format!("  - {fault}\n")).collect();

@@ -16,7 +16,7 @@ const HARNESS_CHECKERS: [&str; 7] =
     ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
 
 /// `schism up` puts this before the keyspaces of workloads, and so before those of the entries that it suggests.
-pub(crate) const KEYSPACE_PREFIX: &str = "workload-";
+pub const KEYSPACE_PREFIX: &str = "workload-";
 
 /// Gives such entries the names that the suite has for its keyspaces.
 pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
@@ -28,7 +28,7 @@ pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     }
 }
 
-pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
@@ -59,7 +59,7 @@ pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Validates the entries of a crash test that consists of commands.
-pub(crate) fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
+pub fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
     for (index, entry) in entries.iter().enumerate() {
         let mistake = |key: &str, message: &str| {
             ValidationError::at(steps!["known-failures", index, key], message)

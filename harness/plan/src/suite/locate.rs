@@ -11,7 +11,7 @@ use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAcces
 
 /// One step of a path into a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// A key of a map.
     Key(String),
     /// An index of a list, counted from 0.
@@ -31,7 +31,7 @@ impl From<usize> for Step {
 }
 
 /// Returns line and column of the value at `path`, both counted from 1.
-pub(crate) fn locate(text: &str, path: &[Step]) -> Option<(usize, usize)> {
+pub fn locate(text: &str, path: &[Step]) -> Option<(usize, usize)> {
     let refusal = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
     refusal.location().map(|at| (at.line(), at.column()))
 }

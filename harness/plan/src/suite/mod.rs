@@ -1,7 +1,7 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
 //! A suite is a YAML file without random choices: which node is cut off at what time is decided by
-//! the [`Plan`](crate::plan::Plan) from a seed. Every mistake is reported with file, line, column
+//! the [`Plan`](crate::Plan) from a seed. Every mistake is reported with file, line, column
 //! and what was expected. Unknown keys are mistakes.
 //!
 //! ```yaml
@@ -21,73 +21,67 @@
 //!   - kill: { every: 3s, lasting: 1s }
 //! ```
 
-mod datacentres;
+pub mod datacentres;
 mod defaults;
 mod diagnose;
 mod embedded;
-mod hosts;
-pub(crate) mod known_failures;
-mod local_reads;
-mod locate;
+pub mod hosts;
+pub mod known_failures;
+pub mod local_reads;
+pub mod locate;
 mod parse;
 pub(crate) mod parser_error;
 mod placement;
 mod planted_bug;
 mod quorums;
 mod rate;
-pub(crate) mod roles;
-pub(crate) mod store_options;
+pub mod roles;
+pub mod store_options;
 mod target;
-pub(crate) mod template_engine;
+pub mod template_engine;
 mod timeouts;
-pub(crate) mod validate;
+pub mod validate;
 mod validation_error;
-pub(crate) mod variables;
+pub mod variables;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::known::KnownFailure;
-use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_yaml::with::{singleton_map, singleton_map_recursive};
-use workloads::WorkloadSpec;
-
-use crate::plan::configuration::Weights;
-use crate::plan::fault::{FaultSpec, Tag};
-use crate::plan::impairment::Impairment;
-use crate::plan::scale::Policy;
-use crate::plan::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
-use crate::plan::targets::{TargetCache, TargetSpec};
-
-pub use datacentres::Places;
-pub(crate) use datacentres::{known_datacentre, spread_replicas};
+pub use datacentres::{Places, known_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-#[cfg(test)]
-pub(crate) use embedded::smoke_with;
-pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS};
+pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS, smoke_with};
 pub use hosts::{Host, Via};
-pub(crate) use locate::Step;
+pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+pub use locate::Step;
 #[cfg(test)]
 pub(crate) use locate::display;
 pub use placement::Placement;
 pub use planted_bug::PlantedBug;
-pub(crate) use rate::HIGHEST_OPEN;
-pub use rate::{Moment, Rate};
-pub(crate) use sandbox::network::NODES_MAX;
+pub use rate::{HIGHEST_OPEN, Moment, Rate};
+use results::known::KnownFailure;
+pub use sandbox::network::NODES_MAX;
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use settings::{Keyspace, Sync};
 pub use store_options::StoreOptions;
-pub(crate) use target::lacks;
+pub use target::lacks;
 pub use timeouts::Timeouts;
-pub(crate) use validate::{
+pub use validate::{
     DURATION_MAX, different_nodes, known_keyspace, known_nodes, validate, validate_cluster,
     validate_faults, validate_with_optional_workloads,
 };
 pub use validation_error::ValidationError;
-pub(crate) use validation_error::steps;
+use workloads::WorkloadSpec;
 
-use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
-use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
+use crate::configuration::Weights;
+use crate::fault::{FaultSpec, Tag};
+use crate::impairment::Impairment;
+use crate::scale::Policy;
+use crate::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
+pub use crate::steps;
+use crate::targets::{TargetCache, TargetSpec};
 
 /// A cluster, the clients that use it, and the faults that are injected meanwhile.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -113,7 +107,7 @@ pub struct Suite {
     pub known_failures: Vec<KnownFailure>,
     /// Gaps that do not make the result unknown, each with the reason why it is acceptable.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Option<Vec<crate::plan::schema::values::Waiver>>", !default)]
+    #[schemars(with = "Option<Vec<crate::schema::values::Waiver>>", !default)]
     pub waive: Vec<checker::Waiver>,
     /// A bug planted in every node, to test that it is found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -331,7 +325,7 @@ pub enum ArrivalProcess {
 
 impl Load {
     /// Returns when the next operation of these clients begins.
-    pub(crate) fn arrival_process(&self) -> ArrivalProcess {
+    pub fn arrival_process(&self) -> ArrivalProcess {
         self.arrivals.unwrap_or(match &self.rate {
             Some(rate) if rate.highest() <= HIGHEST_OPEN => ArrivalProcess::Constant,
             // A higher rate is another way to say "as fast as possible".
@@ -382,7 +376,7 @@ fn one_second() -> Duration {
     Duration::from_secs(1)
 }
 
-fn half_a_second() -> Duration {
+pub fn half_a_second() -> Duration {
     Duration::from_millis(500)
 }
 
@@ -402,27 +396,24 @@ impl Suite {
     }
 
     /// Returns the names of the nodes that are members at first, in order.
-    pub(crate) fn member_names(&self) -> Vec<String> {
+    pub fn member_names(&self) -> Vec<String> {
         let mut names = self.node_names();
         names.truncate(self.cluster.nodes.saturating_sub(self.cluster.spares));
         names
     }
 
-    pub(crate) fn expects_recovery(&self) -> bool {
+    pub fn expects_recovery(&self) -> bool {
         self.expect_recovery.unwrap_or(true)
     }
 
     /// Returns whether links are cut with any seed.
-    pub(crate) fn may_cut_links(&self) -> bool {
+    pub fn may_cut_links(&self) -> bool {
         let cuts = |fault: &FaultSpec| fault.has(Tag::CutsLinks);
         self.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 
     /// Returns the share of the ring that a node gets as a new member.
-    pub(crate) fn weight(&self, node: &str) -> u32 {
+    pub fn weight(&self, node: &str) -> u32 {
         self.cluster.weights.get(node).copied().unwrap_or(1)
     }
 }
-
-#[cfg(test)]
-mod tests;

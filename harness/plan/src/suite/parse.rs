@@ -3,7 +3,7 @@
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, Values};
 use super::{Suite, SuiteError, ValidationError, known_failures, local_reads, validate};
-use crate::plan::references;
+use crate::references;
 
 impl Suite {
     /// Parses and validates `text`. `name` is the file name shown in errors. Variables are replaced by their
@@ -13,16 +13,12 @@ impl Suite {
     }
 
     /// Parses and validates `text`, with `values` in place of the defaults of its variables.
-    pub(crate) fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
+    pub fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
         Suite::parse_checked(name, text, values, validate)
     }
 
     /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
-    pub(crate) fn parse_cluster(
-        name: &str,
-        text: &str,
-        values: &Values,
-    ) -> Result<Suite, SuiteError> {
+    pub fn parse_cluster(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
         Suite::parse_checked(name, text, values, validate_with_optional_workloads)
     }
 

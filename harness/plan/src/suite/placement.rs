@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::plan::schema::values::NodeName;
+use crate::schema::values::NodeName;
 
 /// The nodes that clients use. A client talks to one node at a time; traffic between clients and
 /// nodes is never partitioned.

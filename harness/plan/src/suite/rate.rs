@@ -17,13 +17,13 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::plan::schema::values::RateRamp;
+use crate::schema::values::RateRamp;
 
 /// The lowest rate. Fewer operations give the checkers nothing to judge.
 const LOWEST: f64 = 0.001;
 
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
-pub(crate) const HIGHEST_OPEN: f64 = 1e6;
+pub const HIGHEST_OPEN: f64 = 1e6;
 
 /// Operations per second, by the time since clients began to work.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -54,7 +54,7 @@ impl Rate {
     }
 
     /// Returns the lowest rate of all times.
-    pub(crate) fn lowest(&self) -> f64 {
+    pub fn lowest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
             Rate::Ramp(ramp) => ramp.values().copied().fold(f64::INFINITY, f64::min),
@@ -62,7 +62,7 @@ impl Rate {
     }
 
     /// Returns the highest rate of all times.
-    pub(crate) fn highest(&self) -> f64 {
+    pub fn highest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
             Rate::Ramp(ramp) => ramp.values().copied().fold(0.0, f64::max),
@@ -70,14 +70,14 @@ impl Rate {
     }
 
     /// Returns the highest rate from `start` on.
-    pub(crate) fn highest_since(&self, start: Duration) -> f64 {
+    pub fn highest_since(&self, start: Duration) -> f64 {
         self.turns().filter(|it| *it > start).map(|it| self.at(it)).fold(self.at(start), f64::max)
     }
 
     /// Returns when the rate since `last` adds up to this number of operations, which may be a fraction.
     ///
     /// *Requires* a valid rate.
-    pub(crate) fn after(&self, last: Duration, operations: f64) -> Duration {
+    pub fn after(&self, last: Duration, operations: f64) -> Duration {
         let (mut now, mut left) = (last, operations);
         for end in self.turns().filter(|end| *end > last) {
             let (rate, then) = (self.at(now), self.at(end));

@@ -3,32 +3,32 @@
 use itertools::Itertools as _;
 
 use super::{NODES_MAX, Placement, Step, Suite, ValidationError, different_nodes, steps};
-use crate::plan::targets::NodeGroup;
+use crate::targets::NodeGroup;
 
 impl Suite {
     /// Returns the groups that get faults.
-    pub(crate) fn groups(&self) -> Vec<NodeGroup> {
+    pub fn groups(&self) -> Vec<NodeGroup> {
         self.all_groups().into_iter().filter(NodeGroup::receives_faults).collect()
     }
 
     /// Returns the names of the jobs and other nodes that get no faults.
-    pub(crate) fn support_names(&self) -> Vec<String> {
+    pub fn support_names(&self) -> Vec<String> {
         let groups = self.all_groups().into_iter().filter(|it| !it.receives_faults());
         groups.flat_map(|it| it.nodes).collect()
     }
 
     /// Returns the target's groups of nodes, each with its port.
-    pub(crate) fn all_groups(&self) -> Vec<NodeGroup> {
+    pub fn all_groups(&self) -> Vec<NodeGroup> {
         self.cluster.target().info.groups.clone()
     }
 
     /// Returns the named groups. Most targets have none.
-    pub(crate) fn roles(&self) -> Vec<NodeGroup> {
+    pub fn roles(&self) -> Vec<NodeGroup> {
         self.groups().into_iter().filter(|it| !it.name.is_empty()).collect()
     }
 
     /// Returns the nodes that serve clients, in order.
-    pub(crate) fn client_nodes(&self) -> Vec<String> {
+    pub fn client_nodes(&self) -> Vec<String> {
         let mut nodes = self.node_names();
         for role in self.roles().iter().filter(|it| !it.serves_clients) {
             nodes.retain(|node| !role.nodes.contains(node));
@@ -51,7 +51,7 @@ impl Suite {
 }
 
 /// Checks that every node has exactly one role, if the target has roles.
-pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|it| validate_image(it, suite))?;

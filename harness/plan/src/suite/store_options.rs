@@ -7,25 +7,24 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use settings::{Keyspace, Sync};
 
 use super::locate::locate;
 use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
-use crate::plan::configuration::Weights;
-use crate::plan::scale::Policy;
-use crate::plan::schema::values::{DurationText, NodeGroups, NodeWeights};
-use crate::plan::targets::{Capability, Description, TargetSpec};
-use settings::{Keyspace, Sync};
+use crate::configuration::Weights;
+use crate::scale::Policy;
+use crate::schema::values::{DurationText, NodeGroups, NodeWeights};
+use crate::targets::{Capability, Description, TargetSpec};
 
 /// The bundled store's name as a target.
-pub(crate) const TARGET: &str = "schism";
+pub const TARGET: &str = "schism";
 
 macro_rules! store_options {
     ($($(#[$attribute:meta])* $field:ident: $type:ty = $default:expr,)*) => {
         /// The options of the bundled store.
         #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-        #[non_exhaustive]
-        pub struct StoreOptions {
+                pub struct StoreOptions {
             $($(#[$attribute])* $field: Option<$type>,)*
         }
 
@@ -114,10 +113,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 }
 
 /// Refuses a `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
-pub(crate) fn refuse_ignored(
-    text: &str,
-    cluster: &ClusterSpec,
-) -> Result<(), super::ValidationError> {
+pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::ValidationError> {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let mistake = keys.find_map(|key| {
@@ -138,8 +134,8 @@ pub(crate) fn refuse_ignored(
 }
 
 /// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.
-pub(crate) fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
-    let text = crate::plan::references::to_yaml(suite)?;
+pub fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
+    let text = crate::references::to_yaml(suite)?;
     if suite.cluster.supports(Capability::Placement) {
         return Ok(text);
     }
@@ -158,66 +154,4 @@ pub(super) fn as_written(text: &str, path: &[Step]) -> Option<Vec<Step>> {
     // A path that goes on below a scalar has the position of that scalar.
     let position = locate(text, moved.get(..key + 3)?)?;
     (Some(position) != locate(text, &moved[..=key])).then_some(moved)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::suite::Suite;
-
-    const KEYSPACES: &str = "keyspaces: { register: { policy: register, n: 2, r: 2, w: 2 } }";
-
-    fn text(cluster: &str) -> String {
-        format!(
-            "suite: s\ncluster: {{ nodes: 3, {cluster} }}\n\
-             workloads: [{{ workload: {{ register: {{}} }}, clients: 1 }}]\n\
-             phases: {{ warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s }}"
-        )
-    }
-
-    fn parse(cluster: &str) -> Result<Suite, String> {
-        Suite::parse("s.yaml", &text(cluster)).map_err(|error| error.to_string())
-    }
-
-    #[test]
-    fn both_spellings_give_the_same_suite() {
-        let options = format!(
-            "{KEYSPACES}, sync: 50ms, timeout: 2s, reap-every: 3s, memtable-bytes: 4, hint-bytes: 5, \
-             hint-age: 6s, gossip-every: 70ms, weights: {{ n1: 8 }}, racks: {{ a: [n1], b: [n2, n3] }}, spares: 1"
-        );
-        assert_eq!(
-            parse(&format!("target: {{ schism: {{ {options} }} }}")).unwrap(),
-            parse(&options).unwrap()
-        );
-    }
-
-    #[test]
-    fn a_mistake_has_the_path_that_the_suite_uses() {
-        for (cluster, expected) in [
-            ("target: { schism: { hint-age: 1ms } }", "error: cluster.target.schism.hint-age: "),
-            ("target: { schism: {} }, hint-age: 1ms", "error: cluster.hint-age: "),
-            ("target: schism, hint-age: 1ms", "error: cluster.hint-age: "),
-            ("target: { schism: { hint-age: 1s } }, hint-age: 2s", "both cluster.hint-age and "),
-            ("target: { schism: }", "error: cluster.target: "),
-            ("target: { like: etcd, schism: {} }", "is like etcd, but"),
-        ] {
-            let error = parse(cluster).unwrap_err();
-            assert!(error.contains(expected), "{cluster}: {error}");
-        }
-    }
-
-    #[test]
-    fn an_option_without_effect_is_refused() {
-        let refusal = |cluster: &str| {
-            let checked = refuse_ignored(&text(cluster), &parse(cluster).unwrap().cluster);
-            checked.err().map(|it| it.message.replace("would have no effect, because ", ""))
-        };
-        assert_eq!(
-            refusal("target: etcd, sync: always").unwrap(),
-            "it is an option of the bundled store, not of etcd"
-        );
-        let twice = format!("{KEYSPACES}, sync: always, target: {{ schism: {{ sync: 5ms }} }}");
-        assert_eq!(refusal(&twice).unwrap(), "cluster.target.schism sets it too");
-        assert_eq!(refusal(&format!("{KEYSPACES}, target: schism")), None);
-    }
 }

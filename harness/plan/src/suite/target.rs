@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{ClusterSpec, NODES_MAX, Suite, ValidationError};
-use crate::plan::Plan;
-use crate::plan::targets::{Capability, Description, ResolvedTarget, TargetSpec};
+use crate::Plan;
+use crate::targets::{Capability, Description, ResolvedTarget, TargetSpec};
 
 impl ClusterSpec {
     /// Returns the target that the key `target` selects. *Requires* a valid suite.
@@ -14,7 +14,7 @@ impl ClusterSpec {
     }
 
     /// Returns the target of a suite that may be invalid, also in its number of nodes.
-    pub(crate) fn try_target(&self) -> Result<Arc<ResolvedTarget>, ValidationError> {
+    pub fn try_target(&self) -> Result<Arc<ResolvedTarget>, ValidationError> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
 
@@ -31,28 +31,28 @@ impl ClusterSpec {
     }
 
     /// Returns the keys under `target` in the suite itself, without inherited ones.
-    pub(crate) fn own_target(&self) -> Description {
+    pub fn own_target(&self) -> Description {
         self.target.as_ref().map_or_default(TargetSpec::description)
     }
 
     /// Returns the containers of a target that names its nodes itself, and may have others beside them.
-    pub(crate) fn project(&self) -> Option<&compose::Project> {
+    pub fn project(&self) -> Option<&compose::Project> {
         let Some(TargetSpec::Described(description)) = &self.target else { return None };
         Some(description.compose.as_ref()?.project())
     }
 
     /// Returns the admin commands of the target and of the suite.
-    pub(crate) fn actions(&self) -> BTreeMap<String, Vec<String>> {
+    pub fn actions(&self) -> BTreeMap<String, Vec<String>> {
         self.target().info.actions.clone().into_iter().chain(self.own_target().actions).collect()
     }
 
     /// Whether the target has `capability`.
-    pub(crate) fn supports(&self, capability: Capability) -> bool {
+    pub fn supports(&self, capability: Capability) -> bool {
         self.target().supports(capability)
     }
 
     /// Returns the target's name in messages.
-    pub(crate) fn target_name(&self) -> String {
+    pub fn target_name(&self) -> String {
         self.target().info.name.clone()
     }
 
@@ -72,19 +72,19 @@ impl ClusterSpec {
     }
 
     /// Whether the files of the first start become durable when the cluster is ready.
-    pub(crate) fn settles(&self) -> bool {
+    pub fn settles(&self) -> bool {
         self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
     }
 
     /// Whether a run must show that tombstones were removed.
-    pub(crate) fn must_reap(&self) -> bool {
+    pub fn must_reap(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Placement)
     }
 }
 
 impl Suite {
     /// Returns each set of nodes whose primary the harness appoints.
-    pub(crate) fn failover_sets(&self) -> Vec<Vec<String>> {
+    pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let own = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.groups();
         roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote));
@@ -94,7 +94,7 @@ impl Suite {
 
 impl Plan {
     /// Returns the settings that the head of a report shows.
-    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
+    pub fn settings(&self) -> BTreeMap<String, String> {
         /// A target may be named after the first word of its command, and these say nothing about it.
         const LAUNCHERS: [&str; 9] =
             ["sh", "bash", "env", "python", "python3", "perl", "ruby", "node", "java"];
@@ -115,7 +115,7 @@ impl Plan {
 }
 
 /// Returns the error message for a fault or key that needs a capability which the target lacks.
-pub(crate) fn lacks(suite: &Suite, capability: Capability) -> String {
+pub fn lacks(suite: &Suite, capability: Capability) -> String {
     let (needed, target) = (capability.description(), suite.cluster.target_name());
     format!("needs a target with {needed}, which {target} does not have")
 }

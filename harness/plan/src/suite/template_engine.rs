@@ -15,7 +15,7 @@ use minijinja::{
 const FUEL: u64 = 2_000_000;
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
 
-pub(crate) fn environment() -> Environment<'static> {
+pub fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     let syntax = SyntaxConfig::builder().keep_trailing_newline(true).build();
@@ -26,10 +26,7 @@ pub(crate) fn environment() -> Environment<'static> {
     environment
 }
 
-pub(crate) fn render(
-    template: &Template<'_, '_>,
-    values: impl Into<Value>,
-) -> Result<String, Error> {
+pub fn render(template: &Template<'_, '_>, values: impl Into<Value>) -> Result<String, Error> {
     let (mut output, values) = (Output(Vec::new()), values.into());
     template.render_captured_to(values.clone(), &mut output).map_err(|error| {
         match error.kind() {
@@ -69,7 +66,7 @@ fn has_text(values: &Value, word: &str) -> bool {
 }
 
 /// Whether `error` comes from a limit, and so would occur with any other values too.
-pub(crate) fn is_beyond_limits(error: &Error) -> bool {
+pub fn is_beyond_limits(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
 }
 

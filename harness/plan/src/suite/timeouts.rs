@@ -6,14 +6,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
-use crate::plan::fault::Tag;
-use crate::plan::schema::values::DurationText;
-use crate::plan::targets::Capability;
+use crate::fault::Tag;
+use crate::schema::values::DurationText;
+use crate::targets::Capability;
 
 /// The key `timeouts` of a suite. `None` selects a default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Timeouts {
     /// For each step of starting a node. Default: `20s`, but `2m` for an external target's first answer
     /// and for creating a NATS stream or an S3 bucket.
@@ -55,13 +54,13 @@ pub struct Timeouts {
 
 impl Suite {
     /// Returns the timeout of the clients that the harness opens for itself.
-    pub(crate) fn connect_timeout(&self) -> Duration {
+    pub fn connect_timeout(&self) -> Duration {
         let of_workloads = self.workloads.iter().map(|load| load.timeout);
         self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
     }
 
     /// Returns `must-elect-within`, if a run can observe its leaders.
-    pub(crate) fn election_deadline(&self) -> Option<Duration> {
+    pub fn election_deadline(&self) -> Option<Duration> {
         self.must_elect_within.filter(|_| self.obstacle_to_elections().is_none())
     }
 
@@ -89,29 +88,29 @@ impl Suite {
     }
 
     /// Returns how long a node may leave the final reads unanswered, unless its clients are slow.
-    pub(crate) fn final_reads_timeout(&self) -> Duration {
+    pub fn final_reads_timeout(&self) -> Duration {
         self.timeouts.final_reads.unwrap_or(self.phases.quiesce.min(Duration::from_secs(15)))
     }
 
-    pub(crate) fn recovery_timeout(&self) -> Duration {
+    pub fn recovery_timeout(&self) -> Duration {
         self.timeouts.recovery.unwrap_or(self.timeouts.until_serving().max(self.phases.quiesce))
     }
 }
 
 impl Timeouts {
-    pub(crate) fn startup(&self) -> Duration {
+    pub fn startup(&self) -> Duration {
         self.startup.unwrap_or(Duration::from_secs(20))
     }
 
-    pub(crate) fn setup(&self) -> Duration {
+    pub fn setup(&self) -> Duration {
         self.setup.unwrap_or(Duration::from_secs(20))
     }
 
-    pub(crate) fn command(&self) -> Duration {
+    pub fn command(&self) -> Duration {
         self.command.unwrap_or(Duration::from_secs(5))
     }
 
-    pub(crate) fn warm_up(&self) -> Duration {
+    pub fn warm_up(&self) -> Duration {
         self.warm_up.unwrap_or(self.until_serving())
     }
 
@@ -121,7 +120,7 @@ impl Timeouts {
     }
 
     /// Returns the longer of each timeout that both set, and the others as they are set.
-    pub(crate) fn longest(self, other: Timeouts) -> Timeouts {
+    pub fn longest(self, other: Timeouts) -> Timeouts {
         Timeouts {
             startup: self.startup.max(other.startup),
             setup: self.setup.max(other.setup),
@@ -146,7 +145,7 @@ impl Timeouts {
         *self == Timeouts::default()
     }
 
-    pub(crate) fn validate(&self) -> Result<(), ValidationError> {
+    pub fn validate(&self) -> Result<(), ValidationError> {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];

@@ -12,20 +12,20 @@ use super::{
     ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
     steps,
 };
-use crate::plan::suite::{NODES_MAX, known_datacentre};
-use crate::plan::targets::{Capability, fatal_patterns};
+use crate::suite::{NODES_MAX, known_datacentre};
+use crate::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
 /// process.
 pub(super) const CLIENTS_MAX: u32 = 10_000;
 /// The capability of a target that accepts the key `bug`.
-pub(crate) const PLANTED_BUGS: Capability = Capability::Custom("planted bugs");
+pub const PLANTED_BUGS: Capability = Capability::Custom("planted bugs");
 const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
-pub(crate) const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
+pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
 /// Returns the first mistake found, in the order of the file.
-pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
         return Err(ValidationError::at(
@@ -37,7 +37,7 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Validates the suite of a plan or of `schism up`. A run without a workload is never valid.
-pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
         let message = format!("have more than {ALL_CLIENTS_MAX} clients in all");
@@ -69,7 +69,7 @@ pub(crate) fn validate_with_optional_workloads(suite: &Suite) -> Result<(), Vali
 }
 
 /// Checks a valid suite whose faults or phases have changed.
-pub(crate) fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     // Only a target of another crate may refuse faults here. The templates of the others take long to check.
     if suite.cluster.target().info.protocol.is_none() {
         cluster(suite)?;
@@ -92,7 +92,7 @@ fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Checks all that is needed to start the cluster.
-pub(crate) fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
     name(&suite.suite)?;
     target(suite)?;
     cluster(suite)
@@ -310,7 +310,7 @@ fn faults(suite: &Suite) -> Result<(), ValidationError> {
 
 /// Checks that the expected checker is one that judges this suite.
 fn found_by(suite: &Suite) -> Result<(), ValidationError> {
-    let judges = crate::plan::promises(suite, &Budget::default());
+    let judges = crate::promises(suite, &Budget::default());
     let judges: BTreeSet<&str> = judges.iter().map(|judge| judge.name()).collect();
     match &suite.found_by {
         Some(name) if !judges.contains(name.as_str()) => {
@@ -323,11 +323,7 @@ fn found_by(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses the first of `nodes` that the cluster does not have.
-pub(crate) fn known_nodes(
-    suite: &Suite,
-    nodes: &[String],
-    at: &[Step],
-) -> Result<(), ValidationError> {
+pub fn known_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), ValidationError> {
     let known = suite.node_names();
     for (index, node) in nodes.iter().enumerate() {
         if !known.contains(node) {
@@ -343,7 +339,7 @@ pub(crate) fn known_nodes(
 
 /// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
 /// fault would count as two nodes.
-pub(crate) fn different_nodes(
+pub fn different_nodes(
     suite: &Suite,
     nodes: &[String],
     at: &[Step],
@@ -358,11 +354,7 @@ pub(crate) fn different_nodes(
 }
 
 /// Refuses a keyspace that the cluster does not have.
-pub(crate) fn known_keyspace(
-    suite: &Suite,
-    name: &str,
-    at: &[Step],
-) -> Result<(), ValidationError> {
+pub fn known_keyspace(suite: &Suite, name: &str, at: &[Step]) -> Result<(), ValidationError> {
     let keyspaces = &suite.cluster.keyspaces;
     if keyspaces.contains_key(name) {
         return Ok(());

@@ -5,7 +5,6 @@
 /// Where a variant names a trait, the target has it by implementing that. The others are listed in
 /// [`TargetInfo::capabilities`](super::TargetInfo::capabilities).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Capability {
     /// It implements [`Leader`](super::Leader).
     Leader,
@@ -39,7 +38,7 @@ pub enum Capability {
 
 impl Capability {
     /// Returns the words that complete "needs a target with …".
-    pub(crate) fn description(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Capability::Leader => "a leader",
             Capability::Membership => "membership changes",

@@ -4,7 +4,6 @@
 ///
 /// A group has its own leader and its own members. Faults select it as `role:NAME`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NodeGroup {
     /// Letters, digits, `-` and `_`. Empty for the only group of a target without roles.
     pub name: String,
@@ -25,27 +24,26 @@ pub struct NodeGroup {
     /// The path in the image at which the data directory also appears. `None`: it holds the image's volumes.
     pub volume: Option<String>,
     /// Whether another `program` changes what they run.
-    pub(crate) uses_program: bool,
+    pub uses_program: bool,
     /// The value of `{{program}}` in templates.
-    pub(crate) program: Option<String>,
+    pub program: Option<String>,
     /// Set if the group is a target of its own, which shares no data with the other groups.
-    pub(crate) ready_made: Option<ReadyMade>,
+    pub ready_made: Option<ReadyMade>,
 }
 
 /// What the harness must know of a ready-made target in a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ReadyMade {
+pub struct ReadyMade {
     /// Whether its built-in client reports the leader and the progress of each replica.
-    pub(crate) has_standing: bool,
+    pub has_standing: bool,
     /// Whether the harness manages its failover.
-    pub(crate) has_promote: bool,
+    pub has_promote: bool,
 }
 
 /// The part that a group has in a test.
 ///
 /// `cluster.nodes` counts only tested nodes. Other groups name their nodes freely, and serve no clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NodeKind {
     /// Its nodes get faults.
     Tested,
@@ -74,21 +72,21 @@ impl NodeGroup {
         }
     }
 
-    pub(crate) fn receives_faults(&self) -> bool {
+    pub fn receives_faults(&self) -> bool {
         self.kind == NodeKind::Tested
     }
 
     /// Whether this is a ready-made target that the workloads reach only through other nodes, if at all.
-    pub(crate) fn is_dependency(&self) -> bool {
+    pub fn is_dependency(&self) -> bool {
         self.ready_made.is_some() && !self.serves_clients
     }
 
     /// Whether both groups belong to one target. All roles without `like` do.
-    pub(crate) fn shares_target_with(&self, other: &NodeGroup) -> bool {
+    pub fn shares_target_with(&self, other: &NodeGroup) -> bool {
         self.name == other.name || self.ready_made.is_none() && other.ready_made.is_none()
     }
 
-    pub(crate) fn contains(&self, node: &str) -> bool {
+    pub fn contains(&self, node: &str) -> bool {
         self.nodes.iter().any(|it| it == node)
     }
 }

@@ -11,7 +11,6 @@ use super::{Capability, DEFAULT_PORT, IsolatedRead, MarkSource, NodeContext, Nod
 
 /// What [`Target::describe`](super::Target::describe) returns. Start from [`TargetInfo::new`], and set fields.
 #[derive(Clone)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct TargetInfo {
     /// The name in suites and reports.

@@ -41,8 +41,8 @@ pub trait Inspector: Send + Sync {
 #[serde(transparent)]
 pub struct KeyReport {
     #[serde(skip)]
-    pub(crate) text: String,
-    pub(crate) json: serde_json::Value,
+    pub text: String,
+    pub json: serde_json::Value,
 }
 
 impl fmt::Display for KeyReport {
@@ -53,7 +53,6 @@ impl fmt::Display for KeyReport {
 
 /// What one node believes of the others. It prints as one line, which is empty if all is well.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct PeerView {
     /// The nodes that it has marked down.
     pub down: Vec<String>,

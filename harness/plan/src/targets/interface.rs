@@ -11,8 +11,8 @@ use workloads::Leadership;
 
 use super::membership::MembershipApi;
 use super::{Launch, NodeContext, Replicas, TargetInfo};
-use crate::plan::Plan;
-use crate::plan::suite::{Suite, ValidationError};
+use crate::Plan;
+use crate::suite::{Suite, ValidationError};
 
 /// A database under test: how its nodes start, how they report their state, and its clients.
 ///

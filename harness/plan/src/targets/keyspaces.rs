@@ -8,13 +8,13 @@ use workloads::BoxFuture;
 
 use super::NodeContext;
 use super::membership::View;
-use crate::plan::Plan;
-use crate::plan::configuration::Configuration;
-use crate::plan::scale::Survey;
-use crate::plan::suite::Suite;
+use crate::Plan;
+use crate::configuration::Configuration;
+use crate::scale::Survey;
+use crate::suite::Suite;
 
 /// The configuration file of such a node, in its directory.
-pub(crate) const CONFIG_FILE: &str = "node.yaml";
+pub const CONFIG_FILE: &str = "node.yaml";
 
 /// The ability of a target whose keys are placed by the suite's `keyspaces` and `weights`.
 pub trait Keyspaces: Sync {
@@ -36,7 +36,7 @@ pub trait Keyspaces: Sync {
 
 /// A change of a node's configuration file.
 #[derive(Clone, Copy)]
-pub(crate) enum ConfigEdit<'a> {
+pub enum ConfigEdit<'a> {
     /// Sets quorums and weights.
     Apply(&'a Configuration),
     /// Makes the node join, possibly in place of a dead member.

@@ -11,7 +11,6 @@ use super::{NodeGroup, NodeKind};
 /// What a node waits for in another one before its first start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum StartCondition {
     /// Its process was started.
     Started,
@@ -26,7 +25,6 @@ pub enum StartCondition {
 /// When a node is started again after it has exited by itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum RestartPolicy {
     /// It stays down.
     #[default]
@@ -41,7 +39,6 @@ pub enum RestartPolicy {
 /// The exits that are no violation, if a restart follows. A signal is always one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected true, false, or a list of exit codes")]
-#[non_exhaustive]
 pub enum MayExit {
     /// With any exit code but those by which a shell reports a crash, or with none.
     Any(bool),
@@ -53,7 +50,7 @@ pub enum MayExit {
 const CRASH_CODES: [i32; 5] = [132, 134, 135, 136, 139];
 
 impl MayExit {
-    pub(crate) fn allows(&self, code: i32) -> bool {
+    pub fn allows(&self, code: i32) -> bool {
         match self {
             MayExit::Any(is_allowed) => *is_allowed && !CRASH_CODES.contains(&code),
             MayExit::Codes(codes) => codes.iter().any(|it| i32::from(*it) == code),
@@ -62,10 +59,10 @@ impl MayExit {
 }
 
 /// Conditions by the name of a node or role.
-pub(crate) type Dependencies = BTreeMap<String, StartCondition>;
+pub type Dependencies = BTreeMap<String, StartCondition>;
 
 /// Returns the nodes that each node waits for. One that has `declared` nothing waits for all earlier groups.
-pub(crate) fn resolve_dependencies(
+pub fn resolve_dependencies(
     groups: &[NodeGroup],
     declared: &dyn Fn(&str) -> Option<Dependencies>,
 ) -> Result<BTreeMap<String, Dependencies>, String> {

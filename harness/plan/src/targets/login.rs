@@ -33,12 +33,12 @@ enum LoginValue {
 }
 
 impl LoginSpec {
-    pub(crate) fn has_password(&self) -> bool {
+    pub fn has_password(&self) -> bool {
         self.password.is_some()
     }
 
     /// Looks up the parts that refer to a service.
-    pub(crate) fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
+    pub fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
             (None, _) => Ok(None),
             (Some(LoginValue::Text(text)), _) => Ok(Some(text.clone())),

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
-use crate::plan::suite::{ValidationError, steps};
+use crate::suite::{ValidationError, steps};
 
 /// How a server shows that it has reached a mark.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -30,7 +30,7 @@ impl fmt::Display for MarkSource {
 
 impl Description {
     /// Refuses marks that could never be reached.
-    pub(crate) fn validate_marks(&self) -> Result<(), String> {
+    pub fn validate_marks(&self) -> Result<(), String> {
         let url = self.metrics.as_deref().unwrap_or_default();
         let has_metrics = url.starts_with("http://") || url.starts_with("https://");
         self.marks.iter().try_for_each(|(name, sign)| match sign {
@@ -49,7 +49,7 @@ impl Description {
 }
 
 /// Compiles the patterns of `fail-on-log`.
-pub(crate) fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
+pub fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
     let patterns = patterns.iter().enumerate().map(|(index, pattern)| {
         let at = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {

@@ -32,7 +32,6 @@ pub trait MembershipApi: Send + Sync {
 
 /// The members of a cluster as one node sees them.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct View {
     /// Rises with each change or step of one. The harness believes the view with the highest.
     pub epoch: u64,
@@ -45,7 +44,7 @@ pub struct View {
     /// The bytes that the node has received from other replicas since its start.
     pub received_bytes: u64,
     /// Whether the target has no epochs. Views are then compared by their members.
-    pub(crate) lacks_epoch: bool,
+    pub lacks_epoch: bool,
 }
 
 impl View {
@@ -55,18 +54,17 @@ impl View {
         View { epoch, members, ..View::default() }
     }
 
-    pub(crate) fn has_same_members(&self, other: &View) -> bool {
+    pub fn has_same_members(&self, other: &View) -> bool {
         self.members.keys().eq(other.members.keys())
     }
 
-    pub(crate) fn has_member(&self, name: &str) -> bool {
+    pub fn has_member(&self, name: &str) -> bool {
         self.members.contains_key(name)
     }
 }
 
 /// One member in a [`View`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Member {
     /// Whether the change in progress takes it out.
     pub is_leaving: bool,
@@ -79,12 +77,11 @@ pub struct Member {
     /// The fraction of all keys of which it is the first replica, if that is known.
     pub share: Option<f64>,
     /// The member whose place on the ring it has taken.
-    pub(crate) token_seed: Option<String>,
+    pub token_seed: Option<String>,
 }
 
 /// A change of one member, `node`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Change {
     /// It was started to join, possibly as the node that `replaces` a dead member.
@@ -98,7 +95,7 @@ pub enum Change {
 }
 
 impl Change {
-    pub(crate) fn node(&self) -> &str {
+    pub fn node(&self) -> &str {
         let (Change::Join { node, .. }
         | Change::Leave { node }
         | Change::Remove { node, .. }
@@ -107,7 +104,7 @@ impl Change {
     }
 
     /// Whether this change has begun in `view`, or is complete.
-    pub(crate) fn is_in(&self, view: &View) -> bool {
+    pub fn is_in(&self, view: &View) -> bool {
         let staying = |name: &String| view.members.get(name).filter(|it| !it.is_leaving);
         match self {
             Change::Join { node, replaces } => {
@@ -124,7 +121,6 @@ impl Change {
 
 /// Why a member did not confirm a change.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ChangeError {
     /// The request had no effect, and never will.
     #[error("{0}")]

@@ -26,13 +26,27 @@ mod quorums;
 mod replicas;
 mod resolved;
 mod role;
-pub(crate) mod templates;
+pub mod templates;
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+pub use built_in::BuiltIn;
+pub use capability::Capability;
+pub use group::{NodeGroup, NodeKind, ReadyMade};
+pub use info::{ClientEnvironment, TargetInfo};
+pub use interface::{Leader, SetupScope, Target};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+pub use life_cycle::{Dependencies, MayExit, RestartPolicy, StartCondition, resolve_dependencies};
+pub use login::LoginSpec;
+pub use marks::{MarkSource, fatal_patterns};
+pub use node::{ContainerOptions, Launch, NodeContext, Peer, Shell};
+pub use quorums::Quorums;
+pub use replicas::{Repairer, ReplicaState, Replicas, Status};
+pub use resolved::{ResolvedTarget, TargetCache};
+pub use role::NodeRole;
+pub use sandbox::process::StopSignal;
 use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
@@ -40,30 +54,11 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Protocol;
 
-pub(crate) use built_in::BuiltIn;
-pub use capability::Capability;
-pub(crate) use group::ReadyMade;
-pub use group::{NodeGroup, NodeKind};
-pub use info::{ClientEnvironment, TargetInfo};
-pub use interface::{Leader, SetupScope, Target};
-pub(crate) use life_cycle::{Dependencies, resolve_dependencies};
-pub use life_cycle::{MayExit, RestartPolicy, StartCondition};
-pub use login::LoginSpec;
-pub use marks::MarkSource;
-pub(crate) use marks::fatal_patterns;
-pub(crate) use node::{ContainerOptions, Shell};
-pub use node::{Launch, NodeContext, Peer};
-pub use quorums::Quorums;
-pub use replicas::{Repairer, ReplicaState, Replicas, Status};
-pub use resolved::{ResolvedTarget, TargetCache};
-pub use role::NodeRole;
-pub use sandbox::process::StopSignal;
-
-use crate::plan::schema::values::{DurationText, TargetName};
-use crate::plan::suite::StoreOptions;
+use crate::schema::values::{DurationText, TargetName};
+use crate::suite::StoreOptions;
 
 /// The port for clients if a target names none.
-pub(crate) const DEFAULT_PORT: u16 = 7000;
+pub const DEFAULT_PORT: u16 = 7000;
 
 /// The servers that a suite tests: a name, or a description.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -220,7 +215,6 @@ pub struct Description {
 /// Commands that change the members. They have the variables of a member, and `subject` is the node to change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct MembershipCommands {
     /// Prints the names or IP addresses of all members, as this node sees them.
     pub list: Vec<String>,
@@ -241,7 +235,6 @@ pub struct MembershipCommands {
 /// The request that shows a node's own copy while the node is isolated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum IsolatedRead {
     /// The client's `read_replica`, which asks for the answer of one replica.
     #[serde(alias = "read_replica")]
@@ -264,7 +257,7 @@ pub enum Check {
 
 impl TargetSpec {
     /// Returns the target as a description.
-    pub(crate) fn description(&self) -> Description {
+    pub fn description(&self) -> Description {
         match self {
             TargetSpec::Named(name) => Description::like(name),
             TargetSpec::Described(own) => (**own).clone(),
@@ -272,24 +265,24 @@ impl TargetSpec {
     }
 
     /// Returns the same servers with other clients.
-    pub(crate) fn with_client(&self, client: Protocol) -> TargetSpec {
+    pub fn with_client(&self, client: Protocol) -> TargetSpec {
         TargetSpec::Described(Box::new(Description { client: Some(client), ..self.description() }))
     }
 }
 
 impl Description {
     /// Returns the description of the target `name`, without changes.
-    pub(crate) fn like(name: &str) -> Description {
+    pub fn like(name: &str) -> Description {
         Description { like: Some(name.to_owned()), ..Description::default() }
     }
 
     /// Whether it says how a node starts. An image has a command of its own.
-    pub(crate) fn has_command(&self) -> bool {
+    pub fn has_command(&self) -> bool {
         !self.start.is_empty() || self.image.is_some()
     }
 
     /// Returns this description, with the fields of `base` where it has none.
-    pub(crate) fn over(&self, base: Description) -> Description {
+    pub fn over(&self, base: Description) -> Description {
         let own = self.clone();
         // A client with other options is still the same program.
         let has_same_client = match (&own.client, &base.client) {

@@ -11,11 +11,10 @@ use sandbox::image::{HealthCheck, RunOptions};
 use workloads::BoxFuture;
 
 use super::{MayExit, NodeGroup, RestartPolicy, StartCondition, StopSignal};
-use crate::plan::suite::{Places, Timeouts};
+use crate::suite::{Places, Timeouts};
 
 /// A node's addresses and directories. Paths are those of the node's machine.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct NodeContext {
     /// The node's name: `n1`, `n2`, ….
     pub name: String,
@@ -32,14 +31,14 @@ pub struct NodeContext {
     /// The build of the server that an upgrade starts in place of the usual one.
     pub program: Option<String>,
     /// The counterpart of `home` in the run directory, on this machine.
-    pub(crate) local_home: PathBuf,
+    pub local_home: PathBuf,
     /// The `schism` program of this run.
-    pub(crate) schism: PathBuf,
+    pub schism: PathBuf,
     /// The groups of all nodes.
-    pub(crate) groups: Arc<[NodeGroup]>,
-    pub(crate) datacentres: Places,
-    pub(crate) timeouts: Timeouts,
-    pub(crate) machine: Arc<dyn Shell>,
+    pub groups: Arc<[NodeGroup]>,
+    pub datacentres: Places,
+    pub timeouts: Timeouts,
+    pub machine: Arc<dyn Shell>,
 }
 
 impl NodeContext {
@@ -49,18 +48,18 @@ impl NodeContext {
     }
 
     /// Returns the absolute path of the run directory.
-    pub(crate) fn run_directory(&self) -> &Path {
+    pub fn run_directory(&self) -> &Path {
         self.local_home.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
     }
 
     /// Returns the command that runs `command` in the node's image.
-    pub(crate) fn in_image(&self, command: &[String]) -> Vec<String> {
+    pub fn in_image(&self, command: &[String]) -> Vec<String> {
         let launcher = self.home.join(sandbox::image::EXEC_SCRIPT).display().to_string();
         [&[launcher], command].concat()
     }
 
     /// Runs the health check of the node's container. A longer `timeouts.command` replaces its own timeout.
-    pub(crate) async fn check_health(&self, check: &HealthCheck) -> Result<()> {
+    pub async fn check_health(&self, check: &HealthCheck) -> Result<()> {
         let timeout = check.timeout().max(self.timeouts.command());
         let result = self.run(&self.in_image(&check.command), timeout).await;
         result.context("its health check fails, or exceeds its `timeout`")
@@ -89,28 +88,26 @@ impl NodeContext {
 }
 
 /// Runs commands on the machine of a node, and returns their standard output.
-pub(crate) trait Shell: Send + Sync {
+pub trait Shell: Send + Sync {
     fn run<'a>(&'a self, command: &'a [String], timeout: Duration)
     -> BoxFuture<'a, Result<String>>;
 }
 
 /// A node of the same cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Peer {
     /// The node's name.
     pub name: String,
     /// Where it listens for clients. Its other ports are on the same IP address.
     pub address: SocketAddr,
     /// Where an instrumented server reaches it, which may be through a relay.
-    pub(crate) link: SocketAddr,
+    pub link: SocketAddr,
     /// Whether it starts outside the cluster.
-    pub(crate) is_spare: bool,
+    pub is_spare: bool,
 }
 
 /// How a node is started.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Launch {
     /// The program and its arguments.
     pub command: Vec<String>,
@@ -119,7 +116,7 @@ pub struct Launch {
     /// Files to write into [`NodeContext::home`] before the first start, by name.
     pub files: BTreeMap<String, String>,
     /// The server's program, if `command` starts it through a shell. The target must then use the build
-    /// that [the suite selects](crate::plan::suite::ClusterSpec::program) itself.
+    /// that [the suite selects](crate::suite::ClusterSpec::program) itself.
     pub program: Option<String>,
     /// A command that prints the server's version, for reports.
     pub version: Vec<String>,
@@ -150,32 +147,32 @@ pub struct Launch {
     /// Names by which nodes, commands and clients find this node.
     pub host_names: Vec<String>,
     /// How often `restart` applies.
-    pub(crate) restarts_max: u32,
+    pub restarts_max: u32,
     /// How long the process must have run before the test begins.
-    pub(crate) min_uptime: Duration,
+    pub min_uptime: Duration,
     /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, unless the node
     /// always restarts.
-    pub(crate) may_be_job: bool,
+    pub may_be_job: bool,
     /// Whether the node tests the others.
-    pub(crate) is_workload: bool,
+    pub is_workload: bool,
     /// Set if the node runs its image as Docker would.
-    pub(crate) container: Option<ContainerOptions>,
+    pub container: Option<ContainerOptions>,
 }
 
 /// How a node runs its image.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ContainerOptions {
-    pub(crate) hostname: String,
+pub struct ContainerOptions {
+    pub hostname: String,
     /// The lines of its `/etc/hosts`.
-    pub(crate) hosts: String,
-    pub(crate) options: RunOptions,
+    pub hosts: String,
+    pub options: RunOptions,
     /// Commands that run in it once, after its first start.
-    pub(crate) post_start: Vec<Vec<String>>,
-    pub(crate) health_check: Option<HealthCheck>,
+    pub post_start: Vec<Vec<String>>,
+    pub health_check: Option<HealthCheck>,
     /// Whether another node waits for that check. Otherwise [`StartCondition::Healthy`] means the target's `ready`.
-    pub(crate) is_health_awaited: bool,
+    pub is_health_awaited: bool,
     /// The port on which it is meant to serve, if that is known.
-    pub(crate) port: Option<u16>,
+    pub port: Option<u16>,
 }
 
 impl Launch {

@@ -7,12 +7,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::Level;
 
-use crate::plan::schema::values::DurationText;
+use crate::schema::values::DurationText;
 
 /// The read and write quorums of a target.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct Quorums {
     /// Whether the client takes R and W from the fields `r` and `w` of each request.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -36,7 +35,7 @@ pub struct Quorums {
 
 impl Quorums {
     /// Returns why `level` cannot be used for keys with this many `replicas`.
-    pub(crate) fn refuse(&self, level: Level, replicas: usize) -> Option<String> {
+    pub fn refuse(&self, level: Level, replicas: usize) -> Option<String> {
         let is_known = match &self.levels[..] {
             [] => matches!(level, Level::Count(_)),
             levels => levels.contains(&level),

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use super::inspection::Inspector;
 use super::keyspaces::Keyspaces;
 use super::{NodeContext, Target};
-use crate::plan::suite::Suite;
+use crate::suite::Suite;
 
 /// A target that knows more of its replicas than that they answer.
 #[async_trait]
@@ -51,7 +51,6 @@ pub trait Repairer: Send + Sync {
 
 /// The health of a node that serves clients. The default is a healthy node.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Status {
     /// The number of replicas with which the node must still synchronize before it answers reads.
     pub catching_up: u64,
@@ -65,7 +64,6 @@ pub struct Status {
 
 /// The data of a node, summarized for comparison with other nodes.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ReplicaState {
     /// Why the data may still change, to follow the node's name: `waits for 2 late answers`.
     pub busy: Option<String>,

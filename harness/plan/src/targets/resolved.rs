@@ -10,8 +10,8 @@ use itertools::Itertools as _;
 use super::inspection::Inspector;
 use super::keyspaces::Keyspaces;
 use super::{Capability, NodeGroup, Replicas, Target, TargetInfo, TargetSpec};
-use crate::plan::registry;
-use crate::plan::suite::{Suite, ValidationError};
+use crate::registry;
+use crate::suite::{Suite, ValidationError};
 
 /// A target, and what it has said of a cluster. It dereferences to the target.
 pub struct ResolvedTarget {
@@ -47,31 +47,31 @@ impl ResolvedTarget {
         }
     }
 
-    pub(crate) fn inspector(&self) -> Option<&dyn Inspector> {
+    pub fn inspector(&self) -> Option<&dyn Inspector> {
         self.replicas()?.inspector()
     }
 
-    pub(crate) fn keyspaces(&self) -> Option<&dyn Keyspaces> {
+    pub fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         self.replicas()?.keyspaces()
     }
 
     /// Returns [`ResolvedTarget::keyspaces`] for a fault or key that was checked to need them.
-    pub(crate) fn require_keyspaces(&self) -> Result<&dyn Keyspaces> {
+    pub fn require_keyspaces(&self) -> Result<&dyn Keyspaces> {
         self.keyspaces().context("the target has no keyspaces")
     }
 
     /// Returns how many nodes hold each key of `keyspace`, or 0 if only the nodes know.
-    pub(crate) fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
+    pub fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
         self.replicas().map_or(suite.cluster.nodes, |it| it.count(suite, keyspace))
     }
 
     /// Returns an error if this machine lacks something that a run needs.
-    pub(crate) fn check_prerequisites(&self) -> Result<()> {
+    pub fn check_prerequisites(&self) -> Result<()> {
         self.info.environment.as_ref().map_or(Ok(()), |it| it.check_prerequisites())
     }
 
     /// Returns why `restart` cannot give `nodes` another program.
-    pub(crate) fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
+    pub fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
         let groups =
             self.info.groups.iter().filter(|it| nodes.iter().any(|node| it.contains(node)));
         if !groups.clone().all(|it| it.uses_program) {

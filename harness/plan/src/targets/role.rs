@@ -12,13 +12,12 @@ use super::{
     Check, Dependencies, Description, MayExit, MembershipCommands, NodeKind, RestartPolicy,
     StopSignal,
 };
-use crate::plan::schema::values::{DurationText, NodeName, TargetName};
+use crate::schema::values::{DurationText, NodeName, TargetName};
 
 /// A group of nodes that run the same command. Absent keys are inherited from `like`, or else from the target,
 /// except `setup` and `connection`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[non_exhaustive]
 pub struct NodeRole {
     /// The name: letters, digits, `-` and `_`.
     pub name: String,
@@ -29,11 +28,11 @@ pub struct NodeRole {
     /// A ready-made target that these nodes run, with its own replicas, setup and failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetName")]
-    pub(crate) like: Option<String>,
+    pub like: Option<String>,
     /// Whether clients and final reads use these nodes. The default is true, but other rules apply if any
     /// role has `like`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) clients: Option<bool>,
+    pub clients: Option<bool>,
     /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     faults: Option<bool>,
@@ -42,7 +41,7 @@ pub struct NodeRole {
     job: Option<bool>,
     /// The roles or nodes that these nodes wait for. The default is that all earlier roles are ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) depends_on: Option<Dependencies>,
+    pub depends_on: Option<Dependencies>,
     /// When a node is started again after it has exited by itself. The default is never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restart: Option<RestartPolicy>,
@@ -100,12 +99,12 @@ pub struct NodeRole {
     connection: BTreeMap<String, String>,
     /// The commands that change the members of this role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) membership: Option<MembershipCommands>,
+    pub membership: Option<MembershipCommands>,
 }
 
 impl NodeRole {
     /// Returns a role of Compose services. The checks and the port of `target` apply to those that serve clients.
-    pub(crate) fn of_services(role: compose::Role, target: &Description) -> NodeRole {
+    pub fn of_services(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let role = NodeRole {
             name,
@@ -128,11 +127,11 @@ impl NodeRole {
         }
     }
 
-    pub(crate) fn serves_clients(&self) -> bool {
+    pub fn serves_clients(&self) -> bool {
         self.clients.unwrap_or(self.kind() == NodeKind::Tested && self.like.is_none())
     }
 
-    pub(crate) fn kind(&self) -> NodeKind {
+    pub fn kind(&self) -> NodeKind {
         match (self.job, self.faults) {
             (Some(true), _) => NodeKind::Job,
             (_, Some(false)) => NodeKind::Support,
@@ -141,7 +140,7 @@ impl NodeRole {
     }
 
     /// Returns a key that only roles with faults may have, if this role has it and gets none.
-    pub(crate) fn misplaced_key(&self) -> Option<&'static str> {
+    pub fn misplaced_key(&self) -> Option<&'static str> {
         let keys = [
             ("faults", self.faults == Some(true)),
             ("clients", self.serves_clients()),
@@ -154,7 +153,7 @@ impl NodeRole {
     }
 
     /// Returns the description of this role's nodes. `target` is the one that `like` names, if any.
-    pub(crate) fn over(&self, target: &Description) -> Description {
+    pub fn over(&self, target: &Description) -> Description {
         let NodeRole {
             program, image, volume, start, files, environment, port, ready, leader, ..
         } = self.clone();

@@ -1,5 +1,6 @@
 //! Renders the templates in commands and files, with the variables of one node of any target.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
@@ -8,56 +9,56 @@ use minijinja::{Environment, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
-use crate::plan::suite::template_engine::{environment, is_beyond_limits, render};
-use crate::plan::suite::variables::TEMPLATE_NAMES;
-use crate::plan::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
-use crate::plan::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
+use crate::suite::template_engine::{environment, is_beyond_limits, render};
+use crate::suite::variables::TEMPLATE_NAMES;
+use crate::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
+use crate::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The directory `{{clients}}`, below that of a node.
-pub(crate) const CLIENTS_DIRECTORY: &str = "clients";
+pub const CLIENTS_DIRECTORY: &str = "clients";
 
 /// The values that templates can use.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Variables {
+pub struct Variables {
     /// Name of the node.
-    pub(crate) node: String,
+    pub node: String,
     /// Number of the node, from 1.
-    pub(crate) number: usize,
+    pub number: usize,
     /// Address of the node.
-    pub(crate) ip: IpAddr,
+    pub ip: IpAddr,
     /// Its port for clients.
-    pub(crate) port: u16,
+    pub port: u16,
     /// The node's directory, with the target's files.
-    pub(crate) home: PathBuf,
+    pub home: PathBuf,
     /// The node's data directory, below `home`.
-    pub(crate) data: PathBuf,
+    pub data: PathBuf,
     /// All nodes of its target, except `spares`.
-    pub(crate) members: Vec<Member>,
+    pub members: Vec<Member>,
     /// The nodes that start outside the cluster.
-    pub(crate) spares: Vec<Member>,
+    pub spares: Vec<Member>,
     /// The nodes that get no faults. Templates reach them through `roles`.
     #[serde(skip)]
-    pub(crate) support_nodes: Vec<Member>,
+    pub support_nodes: Vec<Member>,
     /// The nodes of each data centre.
     #[serde(skip)]
-    pub(crate) datacentres: Places,
+    pub datacentres: Places,
 }
 
 /// One of all nodes.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Member {
-    pub(crate) node: String,
-    pub(crate) ip: IpAddr,
+pub struct Member {
+    pub node: String,
+    pub ip: IpAddr,
     /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
     #[serde(flatten)]
-    pub(crate) addresses: Option<Addresses>,
+    pub addresses: Option<Addresses>,
 }
 
 /// Where a member of a cluster of the bundled store is reached.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Addresses {
-    pub(crate) client: String,
-    pub(crate) peer: String,
+pub struct Addresses {
+    pub client: String,
+    pub peer: String,
 }
 
 impl From<&NodeContext> for Variables {
@@ -84,14 +85,14 @@ impl From<&NodeContext> for Variables {
 }
 
 /// The templates of a target, with the variables of one node. A mistake's path begins at `target`.
-pub(crate) struct Templates {
+pub struct Templates {
     environment: Environment<'static>,
     variables: Value,
 }
 
 impl Variables {
     /// Adds made-up members for the nodes of `groups`, which may have names of their own.
-    pub(crate) fn with_nodes_of(mut self, groups: &[NodeGroup]) -> Variables {
+    pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> Variables {
         for group in groups {
             for node in &group.nodes {
                 self.members.push(Member { node: node.clone(), ip: self.ip, addresses: None });
@@ -101,7 +102,7 @@ impl Variables {
     }
 
     /// Leaves only the nodes of this node's own target, and numbers it among them.
-    pub(crate) fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
+    pub fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_several = groups.iter().any(|it| it.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_several) else { return self };
@@ -117,7 +118,7 @@ impl Variables {
     }
 
     /// Returns made-up values for `node`, to find mistakes before anything is started.
-    pub(crate) fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
+    pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
@@ -141,7 +142,7 @@ impl Variables {
 }
 
 impl Templates {
-    pub(crate) fn new(groups: &[NodeGroup], variables: Variables) -> Templates {
+    pub fn new(groups: &[NodeGroup], variables: Variables) -> Templates {
         let members_of = |group: &NodeGroup| {
             let members = group.nodes.iter().filter_map(|node| {
                 variables.members.iter().chain(&variables.support_nodes).find(|it| it.node == *node)
@@ -166,30 +167,26 @@ impl Templates {
     }
 
     /// Returns the templates of a node of a run.
-    pub(crate) fn of(node: &NodeContext) -> Templates {
+    pub fn of(node: &NodeContext) -> Templates {
         Templates::new(&node.groups, node.into())
     }
 
     /// Returns templates with made-up values, for validation.
-    pub(crate) fn example(suite: &Suite, node: &str) -> Templates {
+    pub fn example(suite: &Suite, node: &str) -> Templates {
         let groups = suite.groups();
         Templates::new(&groups, Variables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups))
     }
 
     /// Adds the variables in the map `more`, which take precedence.
-    pub(crate) fn with(self, more: Value) -> Self {
+    pub fn with(self, more: Value) -> Self {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
-    pub(crate) fn command(
-        &self,
-        field: &str,
-        words: &[String],
-    ) -> Result<Vec<String>, ValidationError> {
+    pub fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, ValidationError> {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
-    pub(crate) fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
+    pub fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
@@ -220,4 +217,22 @@ fn describe_error(
         error.kind(),
         error.line().unwrap_or(1)
     )
+}
+
+impl Templates {
+    /// Renders the values of the map `field`.
+    pub fn map(
+        &self,
+        field: &str,
+        map: &BTreeMap<String, String>,
+    ) -> Result<BTreeMap<String, String>, ValidationError> {
+        let mut rendered = BTreeMap::new();
+        for (name, text) in map {
+            let locate = |it: ValidationError| {
+                ValidationError::at(steps!["target", field, name.as_str()], it.message)
+            };
+            rendered.insert(name.clone(), self.text(field, text).map_err(locate)?);
+        }
+        Ok(rendered)
+    }
 }

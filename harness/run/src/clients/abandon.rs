@@ -7,18 +7,19 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
+use plan::seed::Seed;
+use plan::{Plan, PlannedClient};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::Instant;
 use workloads::{Client, Completion, Invocation, OperationKind};
 
-use crate::plan::seed::Seed;
-use crate::plan::{Plan, PlannedClient};
-use crate::run::clients::precise_timer::PreciseTimer;
-use crate::run::history::recorder::Recorder;
+use crate::clients::precise_timer::PreciseTimer;
+use crate::history::recorder::Recorder;
 
 /// The abandoned updates of a run, by workload.
 pub(crate) struct Abandonment(Vec<Arc<WorkloadState>>);
@@ -145,8 +146,9 @@ impl Abandoner {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::{EMBEDDED, Suite};
+
     use super::*;
-    use crate::plan::suite::{EMBEDDED, Suite};
 
     #[test]
     fn the_seed_chooses_a_share_of_the_updates_while_faults_are_active() {

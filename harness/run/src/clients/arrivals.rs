@@ -18,17 +18,17 @@ use std::time::Duration;
 
 use checker::event::Note;
 use checker::notes::{self, RunNote as _};
+use plan::suite::Rate;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::plan::suite::Rate;
-use crate::run::clients::precise_timer::PreciseTimer;
-use crate::run::history::clock::Clock;
+use crate::clients::precise_timer::PreciseTimer;
+use crate::history::clock::Clock;
 
 /// By how much the harness may be late with an operation for which a client is free.
-pub(crate) const LATE: Duration = Duration::from_millis(5);
+pub const LATE: Duration = Duration::from_millis(5);
 /// Operations that were never sent are counted for each of these intervals, to tell which fault was in force.
 const SHED_INTERVAL_MS: u128 = 100;
 
@@ -64,7 +64,7 @@ pub struct Times {
 
 impl Times {
     /// Returns when the next operation is due after one that was due at `last`.
-    pub(crate) fn after(&mut self, last: Duration) -> Duration {
+    pub fn after(&mut self, last: Duration) -> Duration {
         // The intervals of a Poisson process are distributed exponentially, with a mean of one operation.
         let operations =
             self.random.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());
@@ -151,7 +151,6 @@ impl Schedule {
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng as _;
-
     use serde_json::json;
 
     use super::*;

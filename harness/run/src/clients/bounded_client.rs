@@ -69,7 +69,7 @@ mod tests {
     use checker::{Function, Value};
 
     use super::*;
-    use crate::run::clients::fakes::{Fake, ToFake, node};
+    use crate::clients::fakes::{Fake, ToFake, node};
 
     #[tokio::test(start_paused = true)]
     async fn an_operation_that_hangs_is_indeterminate_and_ends_its_connection() {

@@ -12,9 +12,9 @@ use tokio::sync::Semaphore;
 use workloads::client::BoxFuture;
 use workloads::{Client, Completion, Connector, Generator, Invocation};
 
-use crate::run::clients::slot::Node;
-use crate::run::history::clock::Clock;
-use crate::run::history::recorder::Recorder;
+use crate::clients::slot::Node;
+use crate::history::clock::Clock;
+use crate::history::recorder::Recorder;
 
 /// How long a test waits for something that must happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

@@ -5,8 +5,7 @@
 
 use checker::notes::Limits;
 use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
-
-use crate::plan::Plan;
+use plan::Plan;
 
 /// The beginning of the error with which a client declines an operation that it does not support.
 pub(crate) const NOT_SUPPORTED: &str = "error 10:";

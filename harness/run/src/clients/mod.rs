@@ -8,10 +8,10 @@ pub(crate) mod fakes;
 pub(crate) mod local_reads;
 pub(crate) mod open_loops;
 pub mod pacing;
-pub(crate) mod precise_timer;
+pub mod precise_timer;
 pub mod slot;
 pub mod worker;
-pub(crate) mod workers;
+pub mod workers;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -20,30 +20,30 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Budget, Function, History, ReplicaReads};
+use plan::Plan;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupported, Workload};
 
-use crate::plan::Plan;
-use crate::run::GLANCE;
-use crate::run::clients::bounded_client::BoundedConnector;
+use crate::GLANCE;
+use crate::clients::bounded_client::BoundedConnector;
 
 /// The workloads of a run, and the nodes they use.
-pub(crate) struct Clients {
+pub struct Clients {
     /// Address of each node that serves clients.
-    pub(crate) nodes: BTreeMap<String, SocketAddr>,
-    pub(crate) workloads: Vec<Arc<dyn Workload>>,
+    pub nodes: BTreeMap<String, SocketAddr>,
+    pub workloads: Vec<Arc<dyn Workload>>,
     pub(crate) driver: Arc<dyn Driver>,
     /// Whether the target uses a client of this project.
     pub(crate) are_built_in: bool,
     /// The timeout of clients that the harness opens for itself.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
     connect_time: OnceLock<Duration>,
     startup: Duration,
 }
 
 impl Clients {
-    pub(crate) fn new(
+    pub fn new(
         plan: &Plan,
         mut nodes: BTreeMap<String, SocketAddr>,
         driver: Arc<dyn Driver>,
@@ -73,7 +73,7 @@ impl Clients {
     }
 
     /// Returns the connector for the clients of a workload.
-    pub(crate) fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
+    pub fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
         let nodes = self.addresses();
         let connector = workloads::connector(workload, &*self.driver, &nodes);
         self.bounded(connector)

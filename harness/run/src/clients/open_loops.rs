@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use checker::notes;
+use plan::seed::Seed;
+use plan::suite::ArrivalProcess;
+use plan::{Plan, PlannedClient};
 use tokio::time::Instant;
 
-use crate::plan::seed::Seed;
-use crate::plan::suite::ArrivalProcess;
-use crate::plan::{Plan, PlannedClient};
-use crate::run::clients::arrivals::{Arrivals, Times};
-use crate::run::history::clock::Clock;
+use crate::clients::arrivals::{Arrivals, Times};
+use crate::history::clock::Clock;
 
 /// The schedules of a run, by index of the workload and nodes of the clients.
 #[derive(Default)]

@@ -3,14 +3,15 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use plan::script::Line;
+use plan::suite::Rate;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::plan::script::Line;
-use crate::plan::suite::Rate;
-use crate::run::clients::arrivals::Arrivals;
+use crate::clients::arrivals::Arrivals;
 
 /// Interval between two checks of how many operations have ended.
 const LOOK_AGAIN: Duration = Duration::from_millis(1);

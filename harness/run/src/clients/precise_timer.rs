@@ -14,7 +14,7 @@ use tokio::io::unix::AsyncFd;
 use tokio::time::Instant;
 
 /// A timer of the operating system.
-pub(crate) struct PreciseTimer {
+pub struct PreciseTimer {
     timer: AsyncFd<OwnedFd>,
     /// The moment for which the timer is set, so that polling again costs no system call.
     set_for: Option<Instant>,
@@ -24,7 +24,7 @@ impl PreciseTimer {
     /// Creates a timer. Fails if the process has too many open files.
     ///
     /// *Panics* outside a Tokio runtime.
-    pub(crate) fn new() -> io::Result<PreciseTimer> {
+    pub fn new() -> io::Result<PreciseTimer> {
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = timerfd_create(TimerfdClockId::Monotonic, flags)?;
         // SAFETY: an `OwnedFd` always returns the same file descriptor, and closes it only when it is dropped.
@@ -39,7 +39,7 @@ impl PreciseTimer {
     }
 
     /// Is ready once `moment` has passed.
-    pub(crate) fn poll_until(
+    pub fn poll_until(
         &mut self,
         context: &mut Context<'_>,
         moment: Instant,

@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
-use crate::run::clients::abandon::Abandoner;
+use crate::clients::abandon::Abandoner;
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
@@ -220,7 +220,7 @@ mod tests {
     use workloads::Completion;
 
     use super::*;
-    use crate::run::clients::fakes::{Fake, ToFake, node};
+    use crate::clients::fakes::{Fake, ToFake, node};
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_connection_to_another_node_is_used_before_the_home_is_tried_again() {

@@ -21,9 +21,9 @@ use checker::{Event, Kind, Process};
 use tokio::sync::watch;
 use workloads::{Completion, Generator, Invocation};
 
-use crate::run::clients::pacing::Pacing;
-use crate::run::clients::slot::{ClientSlot, is_stopped, stopped};
-use crate::run::history::recorder::{Recorder, RecorderError};
+use crate::clients::pacing::Pacing;
+use crate::clients::slot::{ClientSlot, is_stopped, stopped};
+use crate::history::recorder::{Recorder, RecorderError};
 
 /// A generator shared by the workers of one workload. It must not be locked across an await.
 pub type SharedGenerator = Arc<Mutex<Box<dyn Generator>>>;
@@ -104,7 +104,7 @@ pub(crate) fn lock(generator: &SharedGenerator) -> MutexGuard<'_, Box<dyn Genera
 }
 
 /// Returns the event of `invocation`. Its time is set when it is recorded.
-pub(crate) fn invoked(process: u32, node: &str, invocation: &Invocation) -> Event {
+pub fn invoked(process: u32, node: &str, invocation: &Invocation) -> Event {
     Event {
         time: 0,
         process: Process::Client(process),
@@ -121,7 +121,7 @@ pub(crate) fn invoked(process: u32, node: &str, invocation: &Invocation) -> Even
 
 /// Turns the event of an invocation into that of its completion. Without a successful reply, the
 /// event keeps the argument, so that the line shows what may have happened.
-pub(crate) fn complete(event: &mut Event, completion: Completion) {
+pub fn complete(event: &mut Event, completion: Completion) {
     event.waited = 0;
     match completion {
         Completion::Ok(value, version) => {
@@ -146,12 +146,12 @@ mod tests {
     use std::sync::atomic::Ordering;
 
     use checker::Value;
+    use plan::suite::Rate;
     use tokio::time::Instant;
 
     use super::*;
-    use crate::plan::suite::Rate;
-    use crate::run::clients::fakes::{Counting, Fake, PATIENCE, Tape, ToFake, lines, node, until};
-    use crate::run::history::clock::Clock;
+    use crate::clients::fakes::{Counting, Fake, PATIENCE, Tape, ToFake, lines, node, until};
+    use crate::history::clock::Clock;
 
     struct Stage {
         tape: Tape,

@@ -4,27 +4,27 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use cluster::tasks::{JoinSet, join_all};
+use plan::Plan;
+use plan::script::Script;
+use plan::seed::Seed;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use workloads::{Generator, Invocation, Workload};
 
-use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::Plan;
-use crate::plan::script::Script;
-use crate::plan::seed::Seed;
-use crate::run::clients::Clients;
-use crate::run::clients::abandon::Abandonment;
-use crate::run::clients::open_loops::OpenLoops;
-use crate::run::clients::pacing::Pacing;
-use crate::run::clients::slot::ClientSlot;
-use crate::run::clients::worker::{SharedGenerator, Worker};
-use crate::run::history::recorder::Recorder;
+use crate::clients::Clients;
+use crate::clients::abandon::Abandonment;
+use crate::clients::open_loops::OpenLoops;
+use crate::clients::pacing::Pacing;
+use crate::clients::slot::ClientSlot;
+use crate::clients::worker::{SharedGenerator, Worker};
+use crate::history::recorder::Recorder;
 
 /// How long a script may run beyond its plan. Its clients may be waiting for a dead node.
 const SCRIPT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The running workers.
-pub(crate) struct Workers {
+pub struct Workers {
     running: JoinSet<Result<()>>,
     stop: watch::Sender<bool>,
     /// The source of each workload's operations.
@@ -33,11 +33,7 @@ pub(crate) struct Workers {
 
 impl Workers {
     /// Starts workers that each wait for a reply before their next operation is due.
-    pub(crate) async fn start_closed_loop(
-        plan: &Plan,
-        clients: &Clients,
-        recorder: &Recorder,
-    ) -> Workers {
+    pub async fn start_closed_loop(plan: &Plan, clients: &Clients, recorder: &Recorder) -> Workers {
         let seats = take_seats(plan, clients, &Abandonment::new(plan)).await;
         Workers::start(plan, clients, recorder, seats, Instant::now(), &OpenLoops::default())
     }
@@ -109,7 +105,7 @@ impl Workers {
     }
 
     /// Stops the workers, and returns each workload's generator.
-    pub(crate) async fn finish(mut self) -> Result<Vec<SharedGenerator>> {
+    pub async fn finish(mut self) -> Result<Vec<SharedGenerator>> {
         self.request_stop();
         while let Some(result) = self.running.join_next().await {
             result.context("a worker panicked")??;
@@ -165,17 +161,13 @@ fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec
 }
 
 /// Returns a generator for the workload with this index, at its first operation.
-pub(crate) fn new_generator(
-    plan: &Plan,
-    index: usize,
-    workload: &dyn Workload,
-) -> Box<dyn Generator> {
+pub fn new_generator(plan: &Plan, index: usize, workload: &dyn Workload) -> Box<dyn Generator> {
     workload.generator(
         Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.describe().name)),
     )
 }
 
 /// Returns the operations that prepare `workload`, before any worker starts.
-pub(crate) fn setup_operations(plan: &Plan, workload: &dyn Workload) -> Vec<Invocation> {
+pub fn setup_operations(plan: &Plan, workload: &dyn Workload) -> Vec<Invocation> {
     workload.hooks().map_or_default(|it| it.setup(Seed(plan.seed).stream("first")))
 }

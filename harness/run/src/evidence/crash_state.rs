@@ -6,7 +6,7 @@
 use checker::{Budget, Finding, History, Reason};
 use workloads::{Datatype, OperationKind, Workload};
 
-use crate::run::evidence::workload_history::WorkloadHistory;
+use crate::evidence::workload_history::WorkloadHistory;
 
 /// Returns an unknown finding if the check of a state did not end with reads of its data.
 pub(crate) fn missing_reads(history: &History) -> Option<Finding> {
@@ -18,7 +18,7 @@ pub(crate) fn missing_reads(history: &History) -> Option<Finding> {
 }
 
 /// Returns the index of the event that acknowledges the first update after the `setup` events.
-pub(crate) fn first_acknowledgement(
+pub fn first_acknowledgement(
     workload: &dyn Workload,
     history: &History,
     setup: usize,
@@ -29,7 +29,7 @@ pub(crate) fn first_acknowledgement(
 }
 
 /// Whether the checkers of `workload` notice lost updates. An empty bank is as consistent as a used one.
-pub(crate) fn checks_durability(workload: &dyn Workload) -> bool {
+pub fn checks_durability(workload: &dyn Workload) -> bool {
     workload.describe().datatype != Datatype::Transactional
         || workload
             .checkers(1, &Budget::default())

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
+use plan::Plan;
 use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
-use crate::plan::Plan;
-use crate::run::clients::worker::{SharedGenerator, complete, invoked, lock};
-use crate::run::clients::workers::new_generator;
-use crate::run::evidence::workload_history::stands_for;
+use crate::clients::worker::{SharedGenerator, complete, invoked, lock};
+use crate::clients::workers::new_generator;
+use crate::evidence::workload_history::stands_for;
 
 /// A kind that does not come up in this many operations counts as absent.
 const DRAWS_MAX: usize = 5_000;

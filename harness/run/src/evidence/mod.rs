@@ -10,9 +10,9 @@
 //! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
 //! `warm_up`, `recovery_phase` and `service_probe` wait for the evidence during the run.
 
-pub(crate) mod crash_state;
+pub mod crash_state;
 pub(crate) mod draws;
-pub(crate) mod service_log;
+pub mod service_log;
 pub(crate) mod silence;
 pub(crate) mod workload_history;
 
@@ -21,13 +21,13 @@ use std::collections::BTreeSet;
 use checker::notes::{CommandExit, CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::fault::Tag;
 use sandbox::network::fabric::CLIENTS;
 use workloads::{OperationKind, Protocol, RunHooks, WorkloadSpec};
 
 use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required_before_faults};
-use crate::plan::Plan;
-use crate::plan::fault::Tag;
-use crate::run::clients::local_reads;
+use crate::clients::local_reads;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
 pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
@@ -66,7 +66,7 @@ fn without_workload(history: &History) -> Option<Finding> {
 }
 
 /// Returns the checker that requires each fault of `plan` to take effect.
-pub(crate) fn fault_checker(plan: &Plan) -> checker::Faults {
+pub fn fault_checker(plan: &Plan) -> checker::Faults {
     checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out())
 }
 

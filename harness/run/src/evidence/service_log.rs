@@ -10,8 +10,8 @@ use checker::notes::{FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, Function, Kind, Process, Value};
 use workloads::{Datatype, OperationKind, Workload};
 
-use crate::run::evidence::workload_history::{is_in, is_test_command};
-use crate::run::history::recorder::{Observer, Recorder};
+use crate::evidence::workload_history::{is_in, is_test_command};
+use crate::history::recorder::{Observer, Recorder};
 
 /// A node with fewer successes for each refusal may serve only the keys that it leads.
 const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
@@ -21,7 +21,7 @@ const RELAPSE_ERRORS: u64 = 3;
 const RELAPSES_MAX: u64 = 3;
 
 /// The service that each workload of a run has got.
-pub(crate) struct ServiceLog(Arc<Mutex<Vec<Service>>>);
+pub struct ServiceLog(Arc<Mutex<Vec<Service>>>);
 
 /// The service that one workload has got. Times are nanoseconds since the run began.
 #[derive(Clone)]
@@ -75,7 +75,7 @@ pub(crate) struct Resumption {
 }
 
 impl ServiceLog {
-    pub(crate) fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
+    pub fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
         ServiceLog(Arc::new(Mutex::new(workloads.iter().cloned().map(Service::new).collect())))
     }
 

@@ -1,10 +1,10 @@
 //! Tests which histories have the evidence that Valid needs.
 
 use checker::Verdict;
+use plan::suite::Suite;
 use serde_json::json;
 
 use super::*;
-use crate::plan::suite::Suite;
 
 const SUITE: &str = "suite: evidence
 cluster: { nodes: 1, keyspaces: { register: { policy: register, n: 1, r: 1, w: 1 } } }

@@ -6,17 +6,17 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::notes::{FinalReadsBegin, RoundKind};
 use checker::{Event, History};
+use cluster::starvation::LostTime;
+use cluster::tasks::try_join_all;
 use tokio::time::{Instant, sleep_until};
 
 use super::lanes::{FinalReads, NodeOptions, Unanswered};
 use super::rule::{Now, Request, Subject, Wait};
 use super::shell::Reader;
 use super::{comparison, drain};
-use crate::cluster::starvation::LostTime;
-use crate::cluster::tasks::try_join_all;
-use crate::run::GLANCE;
-use crate::run::quiesce::repair::repair_members;
-use crate::run::supervisor::Supervisor;
+use crate::GLANCE;
+use crate::quiesce::repair::repair_members;
+use crate::supervisor::Supervisor;
 
 const NODE_IS_DOWN: &str = "not sent, because the node is down";
 const READS_PER_LANE_MIN: u32 = 16;

@@ -3,12 +3,12 @@
 use anyhow::Result;
 use checker::notes::Comparison;
 use checker::{History, Value};
+use cluster::tasks::try_join_all;
 use workloads::{BrokenClient, Completion, Invocation, Workload};
 
 use super::FinalReads;
 use super::rule::differences;
-use crate::cluster::tasks::try_join_all;
-use crate::run::clients::slot::Node;
+use crate::clients::slot::Node;
 
 /// A node's reply to each read, up to the loss of its connection.
 pub(super) type Replies = Vec<Option<Value>>;

@@ -7,7 +7,7 @@ use workloads::{Invocation, Workload};
 
 /// Begins a pass over `nodes`, after a test with this many `operations`. The returned function gives the
 /// operation that follows a successful one.
-pub(crate) fn begin_pass(
+pub fn begin_pass(
     workload: &dyn Workload,
     operations: usize,
     nodes: usize,

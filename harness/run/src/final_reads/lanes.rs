@@ -16,14 +16,14 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Function, Kind, Value};
+use cluster::tasks::try_join_all;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use workloads::{Completion, Connector, Invocation};
 
-use crate::cluster::tasks::try_join_all;
-use crate::run::clients::slot::{ClientSlot, Node};
-use crate::run::clients::worker::{complete, invoked};
-use crate::run::history::recorder::Recorder;
+use crate::clients::slot::{ClientSlot, Node};
+use crate::clients::worker::{complete, invoked};
+use crate::history::recorder::Recorder;
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
@@ -213,7 +213,7 @@ mod tests {
     use checker::{Checker, Convergence, Event, History, Process, Value, Verdict};
 
     use super::*;
-    use crate::run::clients::fakes::{Fake, PATIENCE, Tape, ToFake, node};
+    use crate::clients::fakes::{Fake, PATIENCE, Tape, ToFake, node};
 
     fn reads(fake: Arc<Fake>, tape: &Tape, keys: usize, ports: &[u16]) -> FinalReads {
         let invocations = (0..keys).map(|number| Invocation {

@@ -5,10 +5,10 @@
 
 mod cluster_reader;
 mod comparison;
-pub(crate) mod drain;
+pub mod drain;
 mod lanes;
-pub(crate) mod rule;
-pub(crate) mod shell;
+pub mod rule;
+pub mod shell;
 #[cfg(test)]
 mod simulation;
 pub(crate) mod unconfirmed;
@@ -20,6 +20,7 @@ use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Phase, ReadIsolation, RoundKind, TargetState};
 use checker::{Function, History, Operation, Rounds};
 use itertools::Itertools as _;
+use plan::fault::Tag;
 use workloads::OperationKind;
 
 use self::cluster_reader::{ClusterReader, RepairFailed, Restarted};
@@ -27,13 +28,12 @@ use self::lanes::Unanswered;
 pub use self::lanes::{FinalReads, Unread};
 use self::rule::Rule;
 use self::shell::Reader as _;
-use crate::plan::fault::Tag;
-use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
-use crate::run::clients::needs_all_replicas;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
-use crate::run::timeline::warm_up::record_early_faults;
+use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
+use crate::clients::needs_all_replicas;
+use crate::supervisor::Supervisor;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::timeline::warm_up::record_early_faults;
 
 /// Linux's longest retransmission timeout.
 const TCP_BACKOFF_MAX: Duration = Duration::from_mins(2);

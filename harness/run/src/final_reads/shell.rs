@@ -7,7 +7,7 @@ use checker::{Event, History};
 use super::rule::{Action, Ending, Now, Request, Rule, Wait};
 
 /// The nodes to read, and the history that records them.
-pub(crate) trait Reader {
+pub trait Reader {
     fn history(&mut self) -> Result<History>;
     fn now(&mut self) -> Now;
     fn record(&mut self, note: Event) -> Result<()>;
@@ -29,7 +29,7 @@ pub(crate) trait Reader {
 }
 
 /// Reads until every obligation is met, violated or out of reach. *Requires* that no client works.
-pub(crate) async fn execute(
+pub async fn execute(
     rule: &Rule<'_>,
     facts: &FinalReadsBegin,
     reader: &mut impl Reader,

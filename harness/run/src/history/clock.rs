@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 pub struct Clock {
     start: Instant,
     /// The wall-clock time at zero.
-    pub(crate) origin: jiff::Timestamp,
+    pub origin: jiff::Timestamp,
 }
 
 impl Clock {

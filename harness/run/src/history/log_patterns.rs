@@ -5,18 +5,17 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use checker::Event;
 use checker::notes::{Assertions, Limits, RunNote as _};
+use cluster::Cluster;
 use indexmap::IndexSet;
 use logs::{Example, Matches, Search};
+use plan::targets::fatal_patterns;
 use results::RunDirectory;
-
-use crate::cluster::Cluster;
-use crate::plan::targets::fatal_patterns;
 
 const LINES_PER_PATTERN_MAX: usize = 50;
 
 /// Records a note for each node that has patterns. Each different line is a failure, so that a known one hides no other.
 /// Returns these lines in the order of each log.
-pub(crate) fn search_logs(
+pub fn search_logs(
     cluster: &Cluster,
     run: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,

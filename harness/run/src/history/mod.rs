@@ -1,6 +1,6 @@
 //! The history of a run: its clock, and how operations, notes and log matches are recorded.
 
 pub mod clock;
-pub(crate) mod log_patterns;
+pub mod log_patterns;
 pub(crate) mod notes;
 pub mod recorder;

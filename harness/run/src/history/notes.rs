@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use checker::notes::{Limits, RunNote};
 use checker::{Gap, History};
 
-use crate::run::history::recorder::Recorder;
+use crate::history::recorder::Recorder;
 
 impl Recorder {
     pub(crate) fn note(&self, note: &impl RunNote) -> Result<()> {
@@ -21,7 +21,7 @@ impl Recorder {
     }
 
     /// Returns the history so far. *Requires* that no worker runs.
-    pub(crate) fn history(&self) -> Result<History> {
+    pub fn history(&self) -> Result<History> {
         self.flush()?;
         read_history(self.path())
     }

@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use checker::notes::{FaultBegin, RunNote as _};
 use checker::{Event, Kind, Process};
 
-use crate::run::history::clock::Clock;
+use crate::history::clock::Clock;
 
 /// Size at which the buffer is written to the file.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -35,7 +35,7 @@ pub struct Recorder {
 }
 
 /// Sees each event when it is recorded. It runs under the recorder's lock, and must be quick.
-pub(crate) trait Observer: Send {
+pub trait Observer: Send {
     fn observe(&mut self, event: &Event);
 }
 
@@ -156,7 +156,7 @@ impl Recorder {
     }
 
     /// Shows all further events to `observer`, until it is dropped.
-    pub(crate) fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
+    pub fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
         let mut tape = self.lock();
         tape.observers.retain(|it| it.strong_count() > 0);
         tape.observers.push(observer);

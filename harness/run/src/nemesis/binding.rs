@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use checker::Kind;
+use cluster::Cluster;
+use cluster::leadership::LeaderQuery;
+use plan::fault::selector::Bindings;
+use plan::fault::{Act, Scene, Tag, Window};
+use plan::schedule::PlannedFault;
+use plan::seed::Seed;
+use plan::targets::NodeGroup;
+use plan::{Plan, shuffled};
 
 use super::Nemesis;
 use super::recording::describe;
-use crate::cluster::Cluster;
-use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, Scene, Tag, Window};
-use crate::plan::schedule::PlannedFault;
-use crate::plan::seed::Seed;
-use crate::plan::targets::NodeGroup;
-use crate::plan::{Plan, shuffled};
 
 /// A first answer within this time does not delay the fault until the next poll.
 const QUICK_ANSWER: Duration = Duration::from_millis(10);

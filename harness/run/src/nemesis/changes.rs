@@ -4,9 +4,9 @@
 //! node of a data centre that is rebuilt.
 
 use anyhow::Result;
+use cluster::Cluster;
 
 use super::{ActiveFault, Nemesis};
-use crate::cluster::Cluster;
 
 impl Nemesis {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.

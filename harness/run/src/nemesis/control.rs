@@ -9,34 +9,33 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use plan::fault::Tag;
+use plan::scenario::ScenarioAct;
+use plan::scenario::live::Recording;
 use sandbox::isolation::attach::NetworkAccess;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::oneshot;
 
-use crate::plan::fault::Tag;
-use crate::plan::scenario::ScenarioAct;
-use crate::plan::scenario::live::Recording;
-
-pub(crate) const PROTOCOL_VERSION: &str = "1";
+pub const PROTOCOL_VERSION: &str = "1";
 
 /// What a run needs to take its steps from a socket.
-pub(crate) struct Session {
-    pub(crate) listener: UnixListener,
+pub struct Session {
+    pub listener: UnixListener,
     /// The scenario of the plan, which has no steps yet.
-    pub(crate) scenario: ScenarioAct,
+    pub scenario: ScenarioAct,
     /// The process that has entered the sandbox, as seen from outside.
-    pub(crate) outer_process: u32,
+    pub outer_process: u32,
     /// The user's command line, with its secrets masked. Empty for an interactive shell.
-    pub(crate) command: String,
-    pub(crate) outcome: Mutex<Outcome>,
+    pub command: String,
+    pub outcome: Mutex<Outcome>,
 }
 
 #[derive(Default)]
-pub(crate) struct Outcome {
-    pub(crate) recording: Recording,
+pub struct Outcome {
+    pub recording: Recording,
     /// That of the user's command, if it has ended the session.
-    pub(crate) exit_code: Option<u8>,
+    pub exit_code: Option<u8>,
 }
 
 impl Session {
@@ -45,13 +44,13 @@ impl Session {
         self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
 
-    pub(crate) fn outcome(&self) -> MutexGuard<'_, Outcome> {
+    pub fn outcome(&self) -> MutexGuard<'_, Outcome> {
         self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) enum Request {
+pub enum Request {
     /// Asks for an [`Attachment`].
     Attach,
     Status,
@@ -65,27 +64,27 @@ pub(crate) enum Request {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct StepRequest {
+pub struct StepRequest {
     /// A step as a scenario spells it. `stop` also takes a node, or [`ALL_FAULTS`].
-    pub(crate) step: Value,
-    pub(crate) timeout: Duration,
+    pub step: Value,
+    pub timeout: Duration,
     /// Whether the reply waits for restarted nodes, commands and membership changes.
-    pub(crate) waits: bool,
+    pub waits: bool,
 }
 
-pub(crate) const ALL_FAULTS: &str = "all";
+pub const ALL_FAULTS: &str = "all";
 
-pub(crate) type Reply = Result<Answer, CallError>;
+pub type Reply = Result<Answer, CallError>;
 
 /// The result of a call, for people and for programs.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Answer {
-    pub(crate) text: String,
-    pub(crate) json: Value,
+pub struct Answer {
+    pub text: String,
+    pub json: Value,
 }
 
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
-pub(crate) enum CallError {
+pub enum CallError {
     /// The call was wrong, and has changed nothing.
     #[error("{0}")]
     Refused(String),
@@ -96,20 +95,20 @@ pub(crate) enum CallError {
 
 /// What a command needs to reach the nodes.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Attachment {
+pub struct Attachment {
     /// The names and client addresses of all nodes, in order.
-    pub(crate) nodes: Vec<(String, SocketAddr)>,
+    pub nodes: Vec<(String, SocketAddr)>,
     /// The members that serve clients.
-    pub(crate) serving: Vec<String>,
-    pub(crate) run_directory: PathBuf,
+    pub serving: Vec<String>,
+    pub run_directory: PathBuf,
     /// `None`: the nodes are behind relays.
-    pub(crate) network: Option<NetworkAccess>,
+    pub network: Option<NetworkAccess>,
     /// The connection strings of the targets, by the name of their variable.
     #[serde(default)]
-    pub(crate) connection: std::collections::BTreeMap<String, String>,
+    pub connection: std::collections::BTreeMap<String, String>,
     /// The variables that `setup` has exported.
     #[serde(default)]
-    pub(crate) exported: std::collections::BTreeMap<String, String>,
+    pub exported: std::collections::BTreeMap<String, String>,
 }
 
 pub(crate) struct Call {

@@ -1,11 +1,11 @@
 //! Replaces the disks of nodes that exit on a corrupted file, also long after the fault.
 
 use anyhow::Result;
+use cluster::Cluster;
+use plan::fault::Tag;
 
 use super::Nemesis;
-use crate::cluster::Cluster;
-use crate::plan::fault::Tag;
-use crate::run::nemesis::fault::Evidence;
+use crate::nemesis::fault::Evidence;
 
 impl Nemesis {
     /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.

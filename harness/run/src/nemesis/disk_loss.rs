@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use cluster::catch_up::{Standings, behind};
+use cluster::tasks::spawn;
+use cluster::{Cluster, catch_up};
+use plan::fault::Tag;
+use plan::schedule::PlannedFault;
 use tokio::time::timeout;
 
 use super::{ActiveFault, Nemesis};
-use crate::cluster::Cluster;
-use crate::cluster::catch_up::{self, Standings, behind};
-use crate::cluster::tasks::spawn;
-use crate::plan::fault::Tag;
-use crate::plan::schedule::PlannedFault;
 
 /// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(10);

@@ -15,10 +15,10 @@
 
 mod binding;
 mod changes;
-pub(crate) mod control;
+pub mod control;
 mod corruption;
 mod disk_loss;
-pub(crate) mod fault;
+pub mod fault;
 mod recording;
 mod scenario;
 
@@ -28,17 +28,17 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::{Crash, Fault};
 use checker::{FaultWindow, Kind, Note};
+use cluster::catch_up::{Back, Recovery, Standings, Watch};
+use cluster::tasks::JoinHandle;
+use cluster::{Cluster, catch_up};
+use plan::fault::{Act, Tag};
+use plan::schedule::PlannedFault;
 use tokio::time::{Instant, sleep};
 
 use self::recording::{describe, describe_request, given_up};
 pub(crate) use self::scenario::live::LiveScenario;
-use crate::cluster::Cluster;
-use crate::cluster::catch_up::{self, Back, Recovery, Standings, Watch};
-use crate::cluster::tasks::JoinHandle;
-use crate::plan::fault::{Act, Tag};
-use crate::plan::schedule::PlannedFault;
-use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
+use crate::history::recorder::Recorder;
+use crate::nemesis::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
 
 /// Interval between two checks whether the nodes that are waited for still run.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -175,7 +175,7 @@ impl Nemesis {
 
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
-    pub fn crashed(&mut self, crash: &crate::cluster::Crash) -> Result<()> {
+    pub fn crashed(&mut self, crash: &cluster::Crash) -> Result<()> {
         self.record_crash(&crash.into())
     }
 

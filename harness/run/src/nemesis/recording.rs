@@ -3,11 +3,11 @@
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, FaultWindow, Kind};
+use plan::schedule::PlannedFault;
 
 use super::Nemesis;
-use crate::plan::schedule::PlannedFault;
-use crate::run::nemesis::fault::Evidence;
-use crate::run::owned;
+use crate::nemesis::fault::Evidence;
+use crate::owned;
 
 impl Nemesis {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).

@@ -5,23 +5,19 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use checker::{Finding, History, Verdict};
+use cluster::tasks::spawn_blocking;
+use plan::Plan;
 use results::{RunDirectory, RunInfo, Summary};
 use vm::Ending;
 
 use super::{Pipeline, SealOnDrop, TimeBudget, until_signal};
-use crate::cluster::tasks::spawn_blocking;
-use crate::plan::Plan;
-use crate::run::judge;
-use crate::run::progress::signals::Interrupted;
-use crate::run::progress::{Progress, status_line};
+use crate::judge;
+use crate::progress::signals::Interrupted;
+use crate::progress::{Progress, status_line};
 
 impl Pipeline<'_> {
     /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
-    pub(crate) fn check(
-        &self,
-        ending: &Ending,
-        progress: Option<Arc<Progress>>,
-    ) -> Result<Verdict> {
+    pub fn check(&self, ending: &Ending, progress: Option<Arc<Progress>>) -> Result<Verdict> {
         let _seal = SealOnDrop(self.directory.path(), self.observer);
         let info = self.run_info(ending)?;
         let (plan, directory) = (self.plan.clone(), self.directory.clone());
@@ -124,7 +120,7 @@ fn check_history(
 }
 
 /// Writes the reports of a run, and returns its summary.
-pub(crate) fn write_reports(
+pub fn write_reports(
     directory: &RunDirectory,
     info: &RunInfo,
     plan: &Plan,

@@ -11,7 +11,7 @@ mod check;
 mod error_chain;
 mod runtime;
 mod seal;
-pub(crate) mod setup;
+pub mod setup;
 mod time_budget;
 
 use std::sync::Arc;
@@ -19,47 +19,47 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Finding, Verdict};
+use cluster::network_mode::NetworkMode;
+use cluster::tasks::spawn;
+use plan::Plan;
 use results::{RunDirectory, Summary};
 use vm::Ending;
 
-pub(crate) use self::check::write_reports;
-pub(crate) use self::error_chain::without_repeated_causes;
-pub(crate) use self::runtime::until_signal;
-pub(crate) use self::seal::SealOnDrop;
-pub(crate) use self::time_budget::TimeBudget;
-use crate::cluster::network_mode::NetworkMode;
-use crate::cluster::tasks::spawn;
-use crate::plan::Plan;
-use crate::run::nemesis::control::Session;
-use crate::run::progress::Progress;
-use crate::run::progress::signals::Interrupted;
+pub use self::check::write_reports;
+pub use self::error_chain::without_repeated_causes;
+pub use self::runtime::until_signal;
+pub use self::seal::SealOnDrop;
+pub use self::time_budget::TimeBudget;
+use crate::nemesis::control::Session;
+use crate::progress::Progress;
+use crate::progress::signals::Interrupted;
 
 /// Receives the messages of a run.
-pub(crate) trait RunObserver {
+pub trait RunObserver {
     /// Shows a line about the setup, a note or a warning. It is not escaped.
     fn message(&self, line: &str);
 }
 
 /// One run of a plan.
-pub(crate) struct Pipeline<'a> {
-    pub(crate) plan: &'a Plan,
-    pub(crate) directory: &'a RunDirectory,
+pub struct Pipeline<'a> {
+    pub plan: &'a Plan,
+    pub directory: &'a RunDirectory,
     /// The command that repeats the run, for its reports.
-    pub(crate) repeat: &'a str,
+    pub repeat: &'a str,
     /// The time limit of the checkers.
-    pub(crate) time_budget: Duration,
+    pub time_budget: Duration,
     /// Whether an executor has started this process, and so limits its time.
-    pub(crate) is_child: bool,
-    pub(crate) observer: &'a dyn RunObserver,
+    pub is_child: bool,
+    pub observer: &'a dyn RunObserver,
     /// Called once the reports are written, also if the run was interrupted and so ends with an error.
-    pub(crate) on_checked: &'a dyn Fn(&Summary, &[Finding]) -> Result<()>,
+    pub on_checked: &'a dyn Fn(&Summary, &[Finding]) -> Result<()>,
 }
 
 impl Pipeline<'_> {
     /// Runs the plan, checks its history, and writes the reports.
     ///
     /// *Requires* a single-threaded process.
-    pub(crate) fn execute(&self, network_mode: NetworkMode) -> Result<Verdict> {
+    pub fn execute(&self, network_mode: NetworkMode) -> Result<Verdict> {
         let network_mode = setup::enter(self.plan, network_mode, self.observer)?;
         let progress = Progress::new(self.plan.faults.len());
         let ending = run_cluster(self.plan, self.directory, network_mode, &progress, None);
@@ -68,7 +68,7 @@ impl Pipeline<'_> {
 }
 
 /// Runs the cluster until its history is complete or a signal arrives, and shows the progress.
-pub(crate) fn run_cluster(
+pub fn run_cluster(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: String,
@@ -77,7 +77,7 @@ pub(crate) fn run_cluster(
 ) -> Ending {
     let error = until_signal(async {
         let display = spawn(Arc::clone(progress).show());
-        let result = crate::run::run_with(plan, directory, progress, session).await;
+        let result = crate::run_with(plan, directory, progress, session).await;
         display.abort();
         result
     })

@@ -1,12 +1,12 @@
 //! The runtime of a run, which ends at a signal.
 
 use anyhow::Context;
+use cluster::tasks::block_on;
 
-use crate::cluster::tasks::block_on;
-use crate::run::progress::signals::interrupted;
+use crate::progress::signals::interrupted;
 
-/// Runs `work` to its end, or until a signal arrives: then the error is an [`Interrupted`](crate::run::progress::signals::Interrupted).
-pub(crate) fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+/// Runs `work` to its end, or until a signal arrives: then the error is an [`Interrupted`](crate::progress::signals::Interrupted).
+pub fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

@@ -7,7 +7,7 @@ use results::artifact;
 use super::RunObserver;
 
 /// Masks the logs of a run after its verdict or its error, which a failure to do so must not replace.
-pub(crate) struct SealOnDrop<'a>(pub(crate) &'a Path, pub(crate) &'a dyn RunObserver);
+pub struct SealOnDrop<'a>(pub &'a Path, pub &'a dyn RunObserver);
 
 impl Drop for SealOnDrop<'_> {
     fn drop(&mut self) {

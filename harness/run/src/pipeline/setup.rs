@@ -6,18 +6,18 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use cluster::network::ports;
+use cluster::network_mode::{EnteredNetwork, NetworkMode};
 use compose::{Kind, Project};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::references::require_secrets;
+use plan::suite::Suite;
+use plan::targets::TargetSpec;
 use rustix::fs::{OFlags, fcntl_setfl};
 use sandbox::image::Image;
 
 use super::RunObserver;
-use crate::cluster::network::ports;
-use crate::cluster::network_mode::{EnteredNetwork, NetworkMode};
-use crate::plan::Plan;
-use crate::plan::references::require_secrets;
-use crate::plan::suite::Suite;
-use crate::plan::targets::TargetSpec;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// More than a pipe holds.
@@ -26,17 +26,13 @@ const LINES_PER_POLL_MAX: usize = 100_000;
 /// Enters `network_mode`, or takes the hosts of `plan`. Returns the name of the network mode for reports.
 ///
 /// *Requires*: a single-threaded process.
-pub(crate) fn enter(
-    plan: &Plan,
-    network_mode: NetworkMode,
-    observer: &dyn RunObserver,
-) -> Result<String> {
+pub fn enter(plan: &Plan, network_mode: NetworkMode, observer: &dyn RunObserver) -> Result<String> {
     prepare(plan, observer)?;
     enter_prepared(plan, network_mode, observer)
 }
 
 /// Does the part of [`enter`] that follows [`prepare`].
-pub(crate) fn enter_prepared(
+pub fn enter_prepared(
     plan: &Plan,
     network_mode: NetworkMode,
     observer: &dyn RunObserver,
@@ -59,7 +55,7 @@ pub(crate) fn enter_prepared(
 }
 
 /// Does what needs the machine's network or Docker, and announces the run.
-pub(crate) fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
+pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
     build(&plan.suite, observer)?;
     prepare_target(&plan.suite, observer)?;
@@ -117,7 +113,7 @@ fn prepare_target(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
 }
 
 /// Says what will be done to the services or hosts of `suite`, if it has any.
-pub(crate) fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
+pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
         announce_services(project, observer);
     }

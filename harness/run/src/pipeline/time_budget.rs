@@ -13,7 +13,7 @@ use std::time::Duration;
 use checker::Budget;
 
 /// A [`Budget`] whose stop flag is set after a given time. Dropping it cancels the timer.
-pub(crate) struct TimeBudget {
+pub struct TimeBudget {
     budget: Budget,
     /// Never sends. Dropping it disconnects the channel, which ends the sleeping thread.
     _counting: Sender<()>,
@@ -21,7 +21,7 @@ pub(crate) struct TimeBudget {
 
 impl TimeBudget {
     /// Starts a timer that sets the stop flag after `allowed`.
-    pub(crate) fn start(allowed: Duration) -> TimeBudget {
+    pub fn start(allowed: Duration) -> TimeBudget {
         let flag = Arc::new(AtomicBool::new(allowed.is_zero()));
         let budget = Budget { stop: Some(Arc::clone(&flag)), ..Budget::default() };
         let (counting, dropped) = mpsc::channel();
@@ -34,7 +34,7 @@ impl TimeBudget {
     }
 
     /// Returns the budget for the checkers.
-    pub(crate) fn budget(&self) -> &Budget {
+    pub fn budget(&self) -> &Budget {
         &self.budget
     }
 }

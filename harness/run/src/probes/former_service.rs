@@ -4,15 +4,15 @@
 
 use anyhow::Result;
 use checker::{CorruptValues, Gap, Reason};
+use cluster::tasks::try_join_all;
+use plan::targets::Capability;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
 
 use super::{Outcome, Probes, Refusal, Request};
-use crate::cluster::tasks::try_join_all;
-use crate::plan::targets::Capability;
-use crate::run::clients::slot::Node;
-use crate::run::evidence::draws::is_call_of;
-use crate::run::evidence::service_log::Series;
-use crate::run::supervisor::probe_client::ProbeClient;
+use crate::clients::slot::Node;
+use crate::evidence::draws::is_call_of;
+use crate::evidence::service_log::Series;
+use crate::supervisor::probe_client::ProbeClient;
 
 /// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
 const PREPARATIONS_MAX: usize = 20;

@@ -16,22 +16,22 @@ use anyhow::Result;
 use checker::notes::{Probe, Unserved};
 use checker::{Function, History, Value};
 use itertools::Itertools as _;
+use plan::targets::Capability;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
-use crate::plan::targets::Capability;
-use crate::run::clients::slot::Node;
-use crate::run::clients::worker::SharedGenerator;
-use crate::run::clients::{final_transactions, reads_of, start_drain};
-use crate::run::evidence::draws::Draws;
-use crate::run::evidence::service_log::{Service, shows_function};
-use crate::run::evidence::workload_history::{
+use crate::clients::slot::Node;
+use crate::clients::worker::SharedGenerator;
+use crate::clients::{final_transactions, reads_of, start_drain};
+use crate::evidence::draws::Draws;
+use crate::evidence::service_log::{Service, shows_function};
+use crate::evidence::workload_history::{
     WorkloadHistory, is_in, is_test_command, probed_after_faults, repeatable,
 };
-use crate::run::final_reads::unanswered_reads;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::probe_client::ProbeClient;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::final_reads::unanswered_reads;
+use crate::supervisor::Supervisor;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::probe_client::ProbeClient;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const KEYS: usize = 8;

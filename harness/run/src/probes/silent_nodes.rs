@@ -6,8 +6,8 @@ use checker::notes::Unserved;
 use itertools::Itertools as _;
 
 use super::{Outcome, Probes, Refusal, Request};
-use crate::run::clients::slot::Node;
-use crate::run::evidence::silence::{Responses, Silence};
+use crate::clients::slot::Node;
+use crate::evidence::silence::{Responses, Silence};
 
 /// Other steps may have used up `timeouts.recovery`, and one timeout may be chance.
 const ATTEMPTS_MIN: usize = 2;

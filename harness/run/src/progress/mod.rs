@@ -1,12 +1,12 @@
 //! Shows the progress of a run: phase, elapsed time, operations a second, and injected faults.
 
-pub(crate) mod signals;
-pub(crate) mod status_line;
+pub mod signals;
+pub mod status_line;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::run::history::recorder::{Recorder, RecorderError, Tally};
+use crate::history::recorder::{Recorder, RecorderError, Tally};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval between two lines in a log, which also gets one at each phase.
@@ -35,7 +35,7 @@ impl Progress {
     }
 
     /// Creates the display for a run whose faults may not be known in advance.
-    pub(crate) fn counting(planned_faults: Option<usize>) -> Arc<Progress> {
+    pub fn counting(planned_faults: Option<usize>) -> Arc<Progress> {
         Arc::new(Progress { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 
@@ -91,7 +91,7 @@ impl Progress {
     }
 
     /// Hides the line while another program uses the terminal.
-    pub(crate) fn set_hidden(&self, is_hidden: bool) {
+    pub fn set_hidden(&self, is_hidden: bool) {
         self.lock().is_hidden = is_hidden;
         self.done();
     }

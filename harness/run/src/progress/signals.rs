@@ -5,10 +5,10 @@ use tokio::signal::unix::{SignalKind, signal};
 /// SIGINT or SIGTERM arrived.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Interrupted(pub(crate) &'static str);
+pub struct Interrupted(pub(crate) &'static str);
 
 /// Waits for SIGINT or SIGTERM, and returns an [`Interrupted`].
-pub(crate) async fn interrupted() -> anyhow::Error {
+pub async fn interrupted() -> anyhow::Error {
     let (Ok(mut interrupt), Ok(mut terminate)) =
         (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
     else {

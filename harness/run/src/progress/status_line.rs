@@ -24,7 +24,7 @@ fn display() -> MutexGuard<'static, Display> {
 }
 
 /// Shows `status` if an update is due, which in a log is after `silence`. *Requires* that `status` prints nothing.
-pub(crate) fn update(silence: Duration, status: impl FnOnce() -> String) {
+pub fn update(silence: Duration, status: impl FnOnce() -> String) {
     let Display { bar, last_output } = &mut *display();
     if let Some(prefix) = vm::guest::status_prefix(silence) {
         return write_line(&(prefix + &status()));
@@ -44,14 +44,14 @@ pub(crate) fn update(silence: Duration, status: impl FnOnce() -> String) {
 }
 
 /// Erases the status line until the next update, so that other output starts in an empty line.
-pub(crate) fn clear() {
+pub fn clear() {
     if let Some(bar) = display().bar.take() {
         bar.finish_and_clear();
     }
 }
 
 /// Prints `text`, which must be escaped, above the status line.
-pub(crate) fn print_above(text: &str) {
+pub fn print_above(text: &str) {
     let mut display = display();
     display.last_output = Instant::now();
     match &display.bar {

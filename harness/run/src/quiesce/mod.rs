@@ -11,18 +11,18 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Quiesce, Reaped, TargetState};
+use cluster::quiescence::quiesce;
+use cluster::tasks::join_all;
+use plan::targets::Capability;
 use tokio::time::Instant;
 
-use crate::cluster::quiescence::quiesce;
-use crate::cluster::tasks::join_all;
-use crate::plan::targets::Capability;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::cpu_credit::CpuCredit;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::Supervisor;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::cpu_credit::CpuCredit;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// How long the replicas must be at rest before the final reads.
-pub(crate) const SETTLE: Duration = Duration::from_millis(500);
+pub const SETTLE: Duration = Duration::from_millis(500);
 
 /// Waits for the target's report, and returns it. Without digests, the final reads record whether the
 /// replicas have converged. `None`: the repair has failed.

@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 use checker::Reason;
+use plan::targets::Capability;
 use tokio::time::sleep;
 
-use crate::plan::targets::Capability;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::Supervisor;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// Waits for `background-work`, which may still bring updates to some replicas, and then repairs.
 pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>) -> Result<bool> {
@@ -30,7 +30,7 @@ pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bo
     let target = suite.cluster.target();
     let repairer = target
         .replicas()
-        .and_then(crate::plan::targets::Replicas::repairer)
+        .and_then(plan::targets::Replicas::repairer)
         .expect("the caller has checked the capability");
     let members: Vec<_> = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for node in supervisor.cluster.contexts(&members) {

@@ -7,20 +7,19 @@
 use anyhow::Result;
 use checker::{Function, History};
 use itertools::Itertools as _;
+use plan::targets::Capability;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
-use crate::plan::targets::Capability;
-use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
-use crate::run::clients::slot::Node;
-use crate::run::clients::worker::SharedGenerator;
-use crate::run::clients::{final_transactions, needs_all_replicas, start_drain};
-use crate::run::evidence::draws::Draws;
-use crate::run::evidence::workload_history::WorkloadHistory;
-use crate::run::evidence::workload_history::repeatable;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::probe_client::ProbeClient;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
+use crate::clients::slot::Node;
+use crate::clients::worker::SharedGenerator;
+use crate::clients::{final_transactions, needs_all_replicas, start_drain};
+use crate::evidence::draws::Draws;
+use crate::evidence::workload_history::{WorkloadHistory, repeatable};
+use crate::supervisor::Supervisor;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::probe_client::ProbeClient;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
 pub(crate) async fn await_answers(

@@ -8,8 +8,8 @@ use itertools::Itertools as _;
 use results::marks::{Hits, Marks};
 use workloads::antithesis::Assertions;
 
-use crate::run::clients::Clients;
-use crate::run::history::recorder::Recorder;
+use crate::clients::Clients;
+use crate::history::recorder::Recorder;
 
 /// Records the assertions of `nodes` and `clients`, and returns their coverage marks.
 pub(crate) fn record(
@@ -75,7 +75,7 @@ fn gaps(
 }
 
 /// Returns the note on the assertions inside `node`.
-pub(crate) fn note(node: &str, assertions: &Assertions) -> notes::Assertions {
+pub fn note(node: &str, assertions: &Assertions) -> notes::Assertions {
     let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();
     let failed = assertions
         .iter()

@@ -1,12 +1,12 @@
 //! The packet captures of a run: a file for each node.
 
 use anyhow::{Context, Result, bail};
+use cluster::Cluster;
+use cluster::network::Network;
 use results::RunDirectory;
 use sandbox::network::fabric::Capture;
 
-use crate::cluster::Cluster;
-use crate::cluster::network::Network;
-use crate::run::progress::Progress;
+use crate::progress::Progress;
 
 pub(crate) struct Captures(Vec<(String, Capture)>);
 

@@ -2,26 +2,26 @@
 
 use anyhow::Result;
 use checker::notes::Phase;
+use plan::Plan;
 use results::RunDirectory;
 
-use crate::plan::Plan;
-use crate::run::clients::Clients;
-use crate::run::evidence::service_log::ServiceLog;
-use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::control::Session;
-use crate::run::progress::Progress;
+use crate::clients::Clients;
+use crate::evidence::service_log::ServiceLog;
+use crate::history::recorder::Recorder;
+use crate::nemesis::control::Session;
+use crate::progress::Progress;
 
 /// The inputs and outputs of a run.
 #[derive(Clone, Copy)]
-pub(crate) struct RunContext<'r> {
-    pub(crate) plan: &'r Plan,
-    pub(crate) clients: &'r Clients,
-    pub(crate) directory: &'r RunDirectory,
-    pub(crate) progress: &'r Progress,
-    pub(crate) recorder: &'r Recorder,
-    pub(crate) service: &'r ServiceLog,
+pub struct RunContext<'r> {
+    pub plan: &'r Plan,
+    pub clients: &'r Clients,
+    pub directory: &'r RunDirectory,
+    pub progress: &'r Progress,
+    pub recorder: &'r Recorder,
+    pub service: &'r ServiceLog,
     /// The source of the faults, if they are not planned.
-    pub(crate) session: Option<&'r Session>,
+    pub session: Option<&'r Session>,
 }
 
 impl RunContext<'_> {

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Period, StarvedDeadline};
+use cluster::Cluster;
+use cluster::starvation::LostTime;
 
-use crate::cluster::Cluster;
-use crate::cluster::starvation::LostTime;
-use crate::run::supervisor::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// A shorter extension would not suffice to observe quiescence.
 const EXTENSION_MIN: Duration = Duration::from_secs(1);

@@ -9,11 +9,11 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::Crash;
+use cluster::{catch_up, has_fatal_signal};
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::{catch_up, has_fatal_signal};
-use crate::run::GLANCE;
-use crate::run::supervisor::Supervisor;
+use crate::GLANCE;
+use crate::supervisor::Supervisor;
 
 /// Allows for uptimes that vary, together with a factor of 1.5.
 const UPTIME_MARGIN: Duration = Duration::from_secs(1);

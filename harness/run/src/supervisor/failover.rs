@@ -17,13 +17,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes;
+use cluster::Cluster;
+use cluster::leadership::{Standings, ask};
+use cluster::tasks::{JoinHandle, spawn};
 use tokio::time::Instant;
 
-use crate::cluster::Cluster;
-use crate::cluster::leadership::{Standings, ask};
-use crate::cluster::tasks::{JoinHandle, spawn};
-use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::Nemesis;
+use crate::history::recorder::Recorder;
+use crate::nemesis::Nemesis;
 
 /// How long the primary may be missing.
 const PATIENCE: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use anyhow::Result;
 use checker::Reason;
 use checker::notes::Backends;
 
-use crate::run::supervisor::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// Records the roles on which no client is placed, so that reports do not take their nodes for idle.
 pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {

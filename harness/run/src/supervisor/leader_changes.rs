@@ -3,9 +3,8 @@
 use std::collections::VecDeque;
 
 use checker::notes::Leaders;
+use cluster::{Cluster, leadership};
 use results::events::Journal;
-
-use crate::cluster::{Cluster, leadership};
 
 /// The leaders at the start of the faults, and the journal of later ones.
 pub(crate) struct LeaderChanges {

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::Period;
+use cluster::Cluster;
+use cluster::delays::Delays;
+use cluster::stall_watch::StallWatch;
+use cluster::starvation::{LostTime, Starvation};
 
-use crate::cluster::Cluster;
-use crate::cluster::delays::Delays;
-use crate::cluster::stall_watch::StallWatch;
-use crate::cluster::starvation::{LostTime, Starvation};
-use crate::run::history::recorder::Recorder;
+use crate::history::recorder::Recorder;
 
 /// The source of a run's `starved` note.
 pub(crate) struct MachineLoad {

@@ -1,8 +1,8 @@
 //! Supervises the nodes throughout a run: restarts them by their policies, records their crashes, fails over, and follows the membership.
 
-pub(crate) mod assertions;
+pub mod assertions;
 pub(crate) mod captures;
-pub(crate) mod context;
+pub mod context;
 pub(crate) mod cpu_credit;
 pub(crate) mod crash_loops;
 mod elections;
@@ -17,19 +17,19 @@ pub(crate) mod recovery_timer;
 use std::time::Duration;
 
 use anyhow::Result;
+use cluster::Cluster;
+use cluster::members::survey;
+use plan::fault::FaultSpec;
+use plan::schedule::PlannedFault;
+use plan::suite::Load;
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::Cluster;
-use crate::cluster::members::survey;
-use crate::plan::fault::FaultSpec;
-use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::Load;
-use crate::run::GLANCE;
-use crate::run::clients::slot::Node;
-use crate::run::nemesis::Nemesis;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::elections::ElectionWatch;
-use crate::run::supervisor::failover::Failover;
+use crate::GLANCE;
+use crate::clients::slot::Node;
+use crate::nemesis::Nemesis;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::elections::ElectionWatch;
+use crate::supervisor::failover::Failover;
 
 /// The cluster of a run, with everything that changes its nodes.
 pub(crate) struct Supervisor<'r> {

@@ -10,12 +10,12 @@ use checker::notes::CorruptValue;
 use tokio::time::Instant;
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
-use crate::run::clients::slot::Node;
-use crate::run::clients::worker::{complete, invoked};
-use crate::run::evidence::silence::Failure;
-use crate::run::history::recorder::Recorder;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::clients::slot::Node;
+use crate::clients::worker::{complete, invoked};
+use crate::evidence::silence::Failure;
+use crate::history::recorder::Recorder;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// The connections of one workload's probes.
 pub(crate) struct ProbeClient {

@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 use checker::Reason;
+use cluster::tasks::join_all;
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::tasks::join_all;
-use crate::run::GLANCE;
-use crate::run::supervisor::Supervisor;
+use crate::GLANCE;
+use crate::supervisor::Supervisor;
 
 /// Waits until the members agree on a leader, and each that runs passes its `ready` check. Records those that do not in `timeouts.recovery`.
 pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {

@@ -4,11 +4,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
+use plan::suite::Suite;
 use tokio::time::{Instant, sleep};
 
-use crate::plan::suite::Suite;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::cpu_credit::CpuCredit;
+use crate::supervisor::Supervisor;
+use crate::supervisor::cpu_credit::CpuCredit;
 
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Reason, Undecided};
+use cluster::Cluster;
 use itertools::Itertools as _;
+use plan::Plan;
 use results::RunDirectory;
 use sandbox::antithesis::templates::{TEMPLATES, programs_of};
 use sandbox::antithesis::{MOUNT_POINT, library, pause_flag, shared_directory};
@@ -17,15 +19,13 @@ use workloads::test_template::containers::{
     Command, Container, Manifest, is_driver, is_final_check, runs_under_faults,
 };
 
-use crate::cluster::Cluster;
-use crate::plan::Plan;
-use crate::run::GLANCE;
-use crate::run::supervisor::Supervisor;
-use crate::run::timeline::template_choice::{Candidate, TemplateChoice};
+use crate::GLANCE;
+use crate::supervisor::Supervisor;
+use crate::timeline::template_choice::{Candidate, TemplateChoice};
 
 /// What a run knows of its containers once they have started.
 #[derive(Default)]
-pub(crate) struct ContainerWorkloads {
+pub struct ContainerWorkloads {
     /// The plan with the directory of the test commands, if it lacked one.
     pub(crate) plan: Option<Plan>,
     pub(crate) not_checked: Vec<String>,

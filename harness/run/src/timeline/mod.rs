@@ -4,7 +4,7 @@
 //! election or the end of a quiet period. So all later steps keep their distances. After its last step, clients
 //! continue until the cluster has served them for the length of the phase `recovery`.
 
-pub(crate) mod container_workloads;
+pub mod container_workloads;
 mod cpu_share;
 mod live;
 mod quiet_periods;
@@ -19,30 +19,30 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use checker::Budget;
+use plan::schedule::PlannedFault;
+use plan::timeline::{Phase, Step, Timeline};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::plan::schedule::PlannedFault;
-use crate::plan::timeline::{Phase, Step, Timeline};
-use crate::run::GLANCE;
-use crate::run::clients::abandon::Abandonment;
-use crate::run::clients::open_loops::OpenLoops;
-use crate::run::clients::worker::SharedGenerator;
-use crate::run::clients::workers::{Workers, take_seats};
-use crate::run::nemesis::control::Session;
-use crate::run::nemesis::fault;
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::context::RunContext;
-use crate::run::supervisor::crash_loops::StabilityWatch;
-use crate::run::supervisor::leader_changes::LeaderChanges;
-use crate::run::supervisor::machine_load::MachineLoad;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
-use crate::run::timeline::cpu_share::CpuShare;
-use crate::run::timeline::live::Controller;
-use crate::run::timeline::quiet_periods::QuietPeriods;
-use crate::run::timeline::recovery_gate::RecoveryGate;
-use crate::run::timeline::scaling::Scaling;
-use crate::run::timeline::served_load::WorkingTime;
-use crate::run::timeline::warm_up::WarmUp;
+use crate::GLANCE;
+use crate::clients::abandon::Abandonment;
+use crate::clients::open_loops::OpenLoops;
+use crate::clients::worker::SharedGenerator;
+use crate::clients::workers::{Workers, take_seats};
+use crate::nemesis::control::Session;
+use crate::nemesis::fault;
+use crate::supervisor::Supervisor;
+use crate::supervisor::context::RunContext;
+use crate::supervisor::crash_loops::StabilityWatch;
+use crate::supervisor::leader_changes::LeaderChanges;
+use crate::supervisor::machine_load::MachineLoad;
+use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::timeline::cpu_share::CpuShare;
+use crate::timeline::live::Controller;
+use crate::timeline::quiet_periods::QuietPeriods;
+use crate::timeline::recovery_gate::RecoveryGate;
+use crate::timeline::scaling::Scaling;
+use crate::timeline::served_load::WorkingTime;
+use crate::timeline::warm_up::WarmUp;
 
 /// Interval between two checks while a fault waits for operations or a scenario runs.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -162,7 +162,7 @@ impl<'r> Work<'_, 'r> {
     fn may_extend(&self) -> bool {
         let suite = &self.run.plan.suite;
         // `liveness` has a deadline of its own, and any later success would satisfy it.
-        let checkers = crate::plan::promises(suite, &Budget::default());
+        let checkers = plan::promises(suite, &Budget::default());
         !suite.phases.recovery.is_zero() && checkers.iter().all(|it| it.name() != "liveness")
     }
 

@@ -10,11 +10,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use itertools::Itertools as _;
+use plan::schedule::PlannedFault;
 use tokio::time::Instant;
 use workloads::Workload;
 use workloads::test_template::{QuietRequest, QuietRequests};
-
-use crate::plan::schedule::PlannedFault;
 
 /// How long a request leaves a fault to take effect.
 const FAULT_LENGTH_MIN: Duration = Duration::from_secs(1);

@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use checker::Event;
+use plan::Plan;
 use workloads::{RecoveryTracker, RunHooks};
 
-use crate::plan::Plan;
-use crate::run::history::recorder::{Observer, Recorder};
+use crate::history::recorder::{Observer, Recorder};
 
 pub(crate) struct RecoveryGate {
     trackers: Vec<Arc<Mutex<RecoveryTracker>>>,

@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::Reason;
+use plan::fault::Tag;
+use plan::targets::Capability;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{EXTRA_OPERATIONS_MAX, Work};
-use crate::plan::fault::Tag;
-use crate::plan::targets::Capability;
-use crate::run::GLANCE;
-use crate::run::clients::workers::Workers;
-use crate::run::evidence::service_log::{Resumption, Service};
-use crate::run::supervisor::Supervisor;
-use crate::run::supervisor::recovery_timer::RecoveryTimer;
+use crate::GLANCE;
+use crate::clients::workers::Workers;
+use crate::evidence::service_log::{Resumption, Service};
+use crate::supervisor::Supervisor;
+use crate::supervisor::recovery_timer::RecoveryTimer;
 
 /// Clients have stopped trying an operation if they send none for this long, beyond their timeout.
 const RETRY_GAP_MAX: Duration = Duration::from_secs(2);
@@ -200,7 +200,7 @@ mod tests {
     use workloads::{RegisterOptions, WorkloadOptions as _};
 
     use super::*;
-    use crate::run::evidence::tests::history_of;
+    use crate::evidence::tests::history_of;
 
     /// Each operation takes two ticks, the start of a fault one, and its end two.
     fn recovery(steps: &str, pinned: &[&str], recently: u64) -> Recovery {

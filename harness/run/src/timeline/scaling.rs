@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{Scale, ScaleDecision};
+use cluster::Cluster;
+use cluster::tasks::{JoinHandle, spawn};
+use plan::Plan;
+use plan::fault::Act;
+use plan::scale::{Action, Decision, Meter, Observation, Scaler, Survey};
+use plan::schedule::PlannedFault;
 use serde_json::json;
 
-use crate::cluster::Cluster;
-use crate::cluster::tasks::{JoinHandle, spawn};
-use crate::plan::Plan;
-use crate::plan::fault::Act;
-use crate::plan::scale::{Action, Decision, Meter, Observation, Scaler, Survey};
-use crate::plan::schedule::PlannedFault;
-use crate::run::nemesis::Nemesis;
-use crate::run::supervisor::Supervisor;
+use crate::nemesis::Nemesis;
+use crate::supervisor::Supervisor;
 
 /// How long a change may wait for other faults before it is called off. One that has begun goes on.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -149,13 +149,14 @@ impl Scaling {
 /// Returns the act by which the first possible one of `candidates` joins or leaves.
 fn change(kind: &str, candidates: Vec<String>) -> Act {
     let entry = serde_json::json!({ kind: candidates });
-    crate::plan::through_yaml::parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
+    plan::through_yaml::parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
 }
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::{Embedded, Suite};
+
     use super::*;
-    use crate::plan::suite::{Embedded, Suite};
 
     #[test]
     fn nodes_leave_in_the_opposite_order_of_joining_and_share_no_number_with_a_fault() {

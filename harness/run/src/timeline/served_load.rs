@@ -10,13 +10,12 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::Period;
 use checker::{Function, Gap, History, Operation, Outcome, Reason};
-
+use plan::Plan;
+use plan::suite::{Load, Rate};
 use workloads::WorkloadSpec;
 
-use crate::plan::Plan;
-use crate::plan::suite::{Load, Rate};
-use crate::run::evidence::workload_history::is_in;
-use crate::run::history::recorder::Recorder;
+use crate::evidence::workload_history::is_in;
+use crate::history::recorder::Recorder;
 
 /// Fewer operations allow no conclusion.
 const DEMAND_MIN: usize = 20;
@@ -174,7 +173,7 @@ mod tests {
             "workloads": [{ "workload": { "register": {} }, "clients": 1, "rate": rate }],
             "phases": { "warm-up": "1s", "faults": "0s", "recovery": "0s", "quiesce": "1s" },
         });
-        let suite = crate::plan::suite::Suite::parse("load", &suite.to_string()).unwrap();
+        let suite = plan::suite::Suite::parse("load", &suite.to_string()).unwrap();
         let lines = (0..10_000 / every_ms).flat_map(|number| {
             let ((kind, node), time) = (answer(number), number * every_ms * MS);
             [("invoke", time), (kind, time + took_ms * MS)].map(|(kind, time)| {

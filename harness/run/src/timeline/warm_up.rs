@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Event, History, Kind, Process};
+use plan::Plan;
 use workloads::{OperationKind, Workload};
 
-use crate::plan::Plan;
-use crate::run::evidence::draws::Draws;
-use crate::run::evidence::workload_history::{
+use crate::evidence::draws::Draws;
+use crate::evidence::workload_history::{
     Attempt, WorkloadHistory, is_in, is_test_command, required_before_faults,
 };
-use crate::run::history::recorder::{Observer, Recorder};
-use crate::run::supervisor::context::RunContext;
+use crate::history::recorder::{Observer, Recorder};
+use crate::supervisor::context::RunContext;
 
 /// Watches a run's events for the operations that must precede the faults.
 pub(crate) struct WarmUp {

@@ -11,17 +11,16 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use batch::executor::{Executor, LOG_INTERVAL};
+use batch::{Outcome, read};
 use checker::{FaultWindow, Verdict};
+use faults::crash_point::{CrashPoint, CrashPointAct};
 use itertools::Itertools as _;
+use plan::Plan;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Summary};
+use run::progress::status_line;
 use sandbox::disk::recording::Model;
-
-use crate::faults::crash_point::{CrashPoint, CrashPointAct};
-use crate::plan::Plan;
-use crate::run::progress::status_line;
-use crate::trials::executor::{Executor, LOG_INTERVAL};
-use crate::trials::{Outcome, read};
 
 /// How many runs a point gets while their verdict is unknown.
 const ATTEMPTS: usize = 3;
@@ -29,38 +28,38 @@ const ATTEMPTS: usize = 3;
 const AT_THE_END: &str = "(the end)";
 
 /// The options of an enumeration.
-pub(crate) struct Enumeration {
+pub struct Enumeration {
     /// How many operations of each shape are tried.
-    pub(crate) depth: u64,
-    pub(crate) model: Model,
+    pub depth: u64,
+    pub model: Model,
     /// The directory of the runs. Valid ones are removed.
-    pub(crate) home: PathBuf,
-    pub(crate) executor: Executor,
+    pub home: PathBuf,
+    pub executor: Executor,
 }
 
 /// The last run for one point.
-pub(crate) struct Trial {
+pub struct Trial {
     shape: String,
-    pub(crate) fault: FaultWindow,
-    pub(crate) outcome: Outcome,
+    pub fault: FaultWindow,
+    pub outcome: Outcome,
     not_checked: Vec<String>,
     /// The known failures of all its runs.
     known: Option<KnownOutcome>,
     /// How many states of the point were tried.
-    pub(crate) states: usize,
+    pub states: usize,
 }
 
 /// The results of an enumeration.
 #[derive(Default)]
-pub(crate) struct Tally {
+pub struct Tally {
     /// The number of operations by shape.
-    pub(crate) seen: BTreeMap<String, u64>,
-    pub(crate) trials: Vec<Trial>,
+    pub seen: BTreeMap<String, u64>,
+    pub trials: Vec<Trial>,
 }
 
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
-    pub(crate) fn execute(&self, plan: &Plan, tally: &mut Tally) -> Result<()> {
+    pub fn execute(&self, plan: &Plan, tally: &mut Tally) -> Result<()> {
         let begun = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
@@ -179,29 +178,29 @@ fn merged<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<Kn
 #[error(
     "the node made no matching file operation; check that it writes to {{{{data}}}}, or raise --window"
 )]
-pub(crate) struct NoOperations;
+pub struct NoOperations;
 
 impl Tally {
     /// Returns the first trial with the worst verdict.
-    pub(crate) fn worst(&self) -> Option<&Trial> {
+    pub fn worst(&self) -> Option<&Trial> {
         self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
     }
 
-    pub(crate) fn known(&self) -> Option<KnownOutcome> {
+    pub fn known(&self) -> Option<KnownOutcome> {
         merged(self.trials.iter().filter_map(|it| it.known.as_ref()))
     }
 
     /// Returns the verdict on everything but the known failures.
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
     }
 
-    pub(crate) fn not_checked(&self) -> BTreeSet<&String> {
+    pub fn not_checked(&self) -> BTreeSet<&String> {
         self.trials.iter().flat_map(|it| &it.not_checked).collect()
     }
 
     /// Returns a table with the results of each shape's points.
-    pub(crate) fn table(&self) -> String {
+    pub fn table(&self) -> String {
         let head = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
         let mut rows = vec![head.map(str::to_owned).to_vec()];
         for (shape, &seen) in &self.seen {

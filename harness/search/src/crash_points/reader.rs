@@ -6,13 +6,13 @@ use anyhow::{Result, bail, ensure};
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
 use checker::{Budget, Event, History, Verdict};
 use crash::Steps;
+use run::final_reads::rule::{Gap, Now, Request, Rule, Wait};
+use run::final_reads::shell::Reader;
+use run::final_reads::{drain, shell};
 use workloads::Completion;
 
 use super::server::Server;
 use super::verification::Stop;
-use crate::run::final_reads::drain;
-use crate::run::final_reads::rule::{Gap, Now, Request, Rule, Wait};
-use crate::run::final_reads::shell::{self, Reader};
 
 impl Server {
     /// Reads all data, and fails unless the server has answered and delivered it.

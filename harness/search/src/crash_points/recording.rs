@@ -8,17 +8,17 @@ use anyhow::{Context, Result, ensure};
 use checker::notes::{Limits, RunNote as _};
 use checker::{Gap, History, Reason};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
+use plan::fault::FaultSpec;
+use plan::targets::templates::Templates;
+use run::clients::workers::Workers;
+use run::evidence::crash_state::{checks_durability, first_acknowledgement};
+use run::history::clock::Clock;
+use run::history::recorder::{Recorder, Tally};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use tokio::time::{Instant, sleep};
 
 use super::server::{Server, write_events};
-use crate::plan::fault::FaultSpec;
-use crate::plan::targets::templates::Templates;
-use crate::run::clients::workers::Workers;
-use crate::run::evidence::crash_state::{checks_durability, first_acknowledgement};
-use crate::run::history::clock::Clock;
-use crate::run::history::recorder::{Recorder, Tally};
 
 impl Server {
     pub(super) fn mounted(&mut self) -> Result<&MountedDisk> {
@@ -95,7 +95,7 @@ impl Server {
             .suite
             .faults
             .first()
-            .and_then(FaultSpec::options::<crate::faults::crash_point::CrashPoint>)
+            .and_then(FaultSpec::options::<faults::crash_point::CrashPoint>)
         else {
             anyhow::bail!("the plan has no `crash-point`")
         };

@@ -8,26 +8,26 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{Event, Finding, History};
+use cluster::Cluster;
+use cluster::tasks::block_on;
 use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Subject};
+use plan::Plan;
+use plan::suite::Suite;
 use results::{RunDirectory, RunInfo};
+use run::clients::Clients;
+use run::judge::read_history;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::home::LOG;
 use tokio::runtime::Runtime;
 use workloads::Datatype;
 
 use super::session::Session;
-use crate::cluster::Cluster;
-use crate::cluster::tasks::block_on;
-use crate::plan::Plan;
-use crate::plan::suite::Suite;
-use crate::run::clients::Clients;
-use crate::run::judge::read_history;
 
 /// Marks the summary of a crash state, in all releases.
-pub(crate) const NETWORK_MODE: &str = "a recorded crash state";
+pub const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why the crash states of `suite` need live runs, if they do.
-pub(crate) fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
+pub fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
     let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
         !matches!(it.describe().datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
             && it.hooks().is_none_or(|it| it.final_checks().is_empty())
@@ -64,7 +64,7 @@ struct ServerSubject {
 }
 
 /// Prepares the node of `plan` in `home`, without starting it.
-pub(crate) fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
+pub fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let (plan, directory) = (Plan::parse("the plan", plan)?, RunDirectory::open(home)?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // The search injects the faults.
@@ -105,7 +105,7 @@ impl Subject for ServerSubject {
         let (run, history): (_, History) = (RunDirectory::open(directory)?, session.history()?);
         write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
         write_events(&run.history(), history.events())?;
-        crate::trials::write_yaml(&**plan, &run.plan())?;
+        batch::write_yaml(&**plan, &run.plan())?;
         fs::create_dir_all(run.node(&session.node))?;
         fs::copy(self.server.log(), run.node(&session.node).join(LOG))?;
         let info = RunInfo {

@@ -4,20 +4,20 @@
 //! history, in which a generated operation has a process that is its worker modulo the number of workers.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use checker::notes::{Phase, RunNote};
 use checker::{Event, Function, History, Kind, Process};
+use plan::Plan;
+use run::clients::Clients;
+use run::clients::worker::{complete, invoked};
+use run::clients::workers::new_generator;
 use workloads::{
     BrokenClient, Client, Completion, Connector, Generator, Invocation, OperationKind, Workload,
 };
-
-use crate::plan::Plan;
-use crate::run::clients::Clients;
-use crate::run::clients::worker::{complete, invoked};
-use crate::run::clients::workers::new_generator;
 
 /// Processes from here on send operations that no generator has made.
 const FIRST_OWN_PROCESS: u32 = 1 << 30;

@@ -14,7 +14,7 @@ pub(super) const ALSO: &str = Symptom::SEPARATOR;
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     let invalid: Vec<_> = violations(findings).filter(|it| !is_about_server(it)).cloned().collect();
     let first = invalid.first()?;
-    let kinds = crate::trials::kinds(&invalid);
+    let kinds = batch::kinds(&invalid);
     Some(Symptom {
         kind: SymptomKind::Violation,
         summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },

@@ -11,14 +11,14 @@ use checker::{Budget, History, Value};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
 use itertools::Itertools as _;
 use results::printable::one_line;
+use run::clients::workers::setup_operations;
+use run::history::log_patterns::search_logs;
+use run::judge;
+use run::supervisor::assertions;
 use workloads::{Completion, Invocation, OperationKind};
 
 use super::server::{Server, write_events};
 use super::symptom::{self, ALSO, SUMMARY_CHARS};
-use crate::run::clients::workers::setup_operations;
-use crate::run::history::log_patterns::search_logs;
-use crate::run::judge;
-use crate::run::supervisor::assertions;
 
 /// The updates of each workload after a recovery.
 const UPDATES: usize = 2;

@@ -6,17 +6,17 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use batch::{Outcome, read};
 use checker::Verdict;
+use plan::Plan;
+use plan::targets::Capability;
 use results::batch::Scope;
 use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Explorer, State, shapes};
-use crate::plan::Plan;
-use crate::plan::targets::Capability;
-use crate::trials::explore::space::Choices;
-use crate::trials::{Outcome, read};
+use crate::explore::space::Choices;
 
 /// How the directory of a run that did not complete begins.
 pub(super) const ERROR: &str = "error-";
@@ -183,7 +183,7 @@ impl Attempt {
 /// Returns the name of the servers in fingerprints, which omit the default target.
 pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
-    if name == crate::plan::suite::store_options::TARGET { String::new() } else { name }
+    if name == plan::suite::store_options::TARGET { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.

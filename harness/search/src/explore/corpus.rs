@@ -11,7 +11,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use serde::{Deserialize, Serialize};
 
-use crate::trials::explore::space::Recipe;
+use crate::explore::space::Recipe;
 
 /// The share of runs that are drawn anew, because bugs also lie where there is no mark.
 const FRESH: f64 = 0.5;
@@ -99,8 +99,9 @@ impl Corpus {
 
 #[cfg(test)]
 mod tests {
+    use plan::seed::Seed;
+
     use super::*;
-    use crate::plan::seed::Seed;
 
     /// Returns the marks for which runs are varied, one after the other, while none reaches a mark.
     fn parents(seed: u64) -> impl Iterator<Item = String> {

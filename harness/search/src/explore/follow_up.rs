@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use batch::read_plan;
 use checker::Signature;
 use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::trials::read_plan;
-use crate::trials::shrink::{Shrink, Wanted, faults_of, told};
+use crate::shrink::{Shrink, Wanted, faults_of, told};
 
 /// How often a plan is run to see whether it shows the bug.
 const TRIES: usize = 3;

@@ -9,20 +9,20 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use batch::executor::Executor;
+use batch::runs::{MergedExploration, ensure_unused};
 use itertools::Itertools as _;
 use results::explore::Bug;
 
 use super::shard::copy_run;
 use super::{Explorer, State};
-use crate::trials::batch::{MergedExploration, ensure_unused};
-use crate::trials::executor::Executor;
 
 /// The name of an exploration's directory in a result. Further ones in a merge get a number.
 const DIRECTORY: &str = "explore";
 
 /// The explorations that were found, by their suites.
 #[derive(Default)]
-pub(crate) struct Parts(BTreeMap<String, Group>);
+pub struct Parts(BTreeMap<String, Group>);
 
 #[derive(Default)]
 struct Group {
@@ -40,7 +40,7 @@ struct Part {
 
 impl Parts {
     /// Reads the explorations in the `directory` of a result. Returns an error for each that cannot be read.
-    pub(crate) fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
+    pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let below = fs::read_dir(directory).into_iter().flatten().flatten();
         let below = below.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
         let homes = below.map(|it| it.path()).sorted().chain([directory.to_owned()]);
@@ -71,7 +71,7 @@ impl Parts {
     }
 
     /// Writes each united exploration below `directory`. `command` is how the user calls `schism`.
-    pub(crate) fn unite(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
+    pub fn unite(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
         let unite = |(number, group): (usize, Group)| {
             let name =
                 if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };

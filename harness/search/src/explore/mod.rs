@@ -20,7 +20,7 @@ mod merge;
 mod run_numbers;
 mod shapes;
 mod shard;
-pub(crate) mod space;
+pub mod space;
 mod state;
 
 use std::fs;
@@ -30,21 +30,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
+use attempt::Attempt;
+use batch::executor::{Executor, LOG_INTERVAL, Stop};
+use batch::runs::Shard;
+use batch::{Outcome, Seeds};
+use follow_up::FollowUp;
 use itertools::Itertools as _;
+pub use merge::Parts;
 use results::batch::Scope;
 use results::explore::Bug;
+use run::progress::status_line;
+use run_numbers::RunNumbers;
+pub use state::{State, lock};
 
 pub(crate) use self::attempt::target_of;
-pub(crate) use merge::Parts;
-pub(crate) use state::{State, lock};
-
-use crate::run::progress::status_line;
-use crate::trials::batch::Shard;
-use crate::trials::executor::{Executor, LOG_INTERVAL, Stop};
-use crate::trials::{Outcome, Seeds};
-use attempt::Attempt;
-use follow_up::FollowUp;
-use run_numbers::RunNumbers;
 
 /// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
 const IDLE_MIN: f64 = 0.15;
@@ -55,23 +54,23 @@ const TIME_BUDGET: &str = "--time-budget=10s";
 
 /// The parameters of one call.
 #[derive(Clone)]
-pub(crate) struct Explorer {
+pub struct Explorer {
     /// The directory of the exploration.
-    pub(crate) home: PathBuf,
-    pub(crate) executor: Executor,
+    pub home: PathBuf,
+    pub executor: Executor,
     /// The numbers of the runs to draw. `None`: all that follow those drawn before.
-    pub(crate) seeds: Option<Seeds>,
+    pub seeds: Option<Seeds>,
     /// Whether to stop at the first new bug.
-    pub(crate) fail_fast: bool,
+    pub fail_fast: bool,
     /// How the user calls `schism`.
-    pub(crate) command: String,
+    pub command: String,
     /// Shows progress.
-    pub(crate) report: fn(&str),
+    pub report: fn(&str),
 }
 
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
-    pub(crate) fn execute(&self, state: &mut State) -> Result<()> {
+    pub fn execute(&self, state: &mut State) -> Result<()> {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();

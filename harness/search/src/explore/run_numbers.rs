@@ -5,9 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use batch::runs::Shard;
 use serde::{Deserialize, Serialize};
-
-use crate::trials::batch::Shard;
 
 /// The numbers of the runs that were drawn, finished or not.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -8,22 +8,21 @@
 //! The files of the base's bugs are dealt to the shards, so that each bug is followed up by one of them, and a merge
 //! needs only the last round.
 
-use std::fs;
-use std::io;
 use std::path::Path;
+use std::{fs, io};
 
 use anyhow::{Context, Result, bail};
+use batch::Seeds;
+use batch::runs::{Explored, Shard};
 use itertools::Itertools as _;
 use results::explore::Bug;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::State;
-use crate::trials::Seeds;
-use crate::trials::batch::{Explored, Shard};
 
 impl State {
     /// Returns the state of `shard`, which continues this exploration from `from` in the directory `home`.
-    pub(crate) fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<State> {
+    pub fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<State> {
         if let Some(own) = self.shard {
             bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
         }
@@ -47,7 +46,7 @@ impl State {
     }
 
     /// Registers a new call for the runs `numbers`, and returns what its record says of it.
-    pub(crate) fn begin_call(&mut self, numbers: Option<Seeds>) -> Explored {
+    pub fn begin_call(&mut self, numbers: Option<Seeds>) -> Explored {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
         let base = self.base.iter().flat_map(|it| &it.calls).join(" ");

@@ -5,26 +5,26 @@ use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use batch::read;
+use batch::runs::Shard;
+use plan::Plan;
+use plan::seed::Seed;
 use results::explore::Exploration;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
 use super::run_numbers::RunNumbers;
+use crate::explore::space::{Choices, Opening, Space};
 use crate::migration::exploration as migration;
-use crate::plan::Plan;
-use crate::plan::seed::Seed;
-use crate::trials::batch::Shard;
-use crate::trials::explore::space::{Choices, Opening, Space};
-use crate::trials::read;
 
 /// The version of the file format.
 const FORMAT: u64 = 3;
 
 /// The content of `explore.json`.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct State {
+pub struct State {
     /// The runs of this directory. The bugs include those of `base`.
-    pub(crate) results: Exploration,
+    pub results: Exploration,
     pub(super) space: Space,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
@@ -41,9 +41,9 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) const FILE: &str = "explore.json";
+    pub const FILE: &str = "explore.json";
 
-    pub(crate) fn new(space: Space, seed: u64, shard: Option<Shard>) -> State {
+    pub fn new(space: Space, seed: u64, shard: Option<Shard>) -> State {
         State {
             results: Exploration { name: space.name(), seed, ..Exploration::default() },
             space,
@@ -56,7 +56,7 @@ impl State {
     }
 
     /// Reads the state of the exploration in `home`, in order to continue it.
-    pub(crate) fn load(home: &Path) -> Result<State> {
+    pub fn load(home: &Path) -> Result<State> {
         let mut state = State::read(home)?;
         state.space.validate()?;
         migration::add_signatures(&mut state.results.bugs, home);
@@ -116,7 +116,7 @@ impl State {
 }
 
 /// Keeps other processes from exploring in `home`, until the result is dropped.
-pub(crate) fn lock(home: &Path) -> Result<File> {
+pub fn lock(home: &Path) -> Result<File> {
     let directory =
         File::open(home).with_context(|| format!("failed to open {}", home.display()))?;
     ensure!(directory.try_lock().is_ok(), "another process explores in {}", home.display());

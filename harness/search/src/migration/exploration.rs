@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use anyhow::Result;
+use batch::read_plan;
 use checker::migration::{FAULTS, objects, rename_value};
 use checker::{Anomaly, Finding};
 use results::explore::{Bug, BugSymptom};
 use results::{RunDirectory, Symptom};
 use serde_json::Value;
 
-use crate::trials::explore::target_of;
-use crate::trials::read_plan;
+use crate::explore::target_of;
 
 /// Migrates a state of format 1 or 2, and the one that it continues. `results` migrates its own part.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
@@ -19,7 +19,7 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
         state.pointer_mut("/space/suites").and_then(Value::as_array_mut).into_iter().flatten()
     {
         let mut document = serde_yaml::to_value(&*suite)?;
-        super::plan::migrate_suite(&mut document);
+        plan::migration::migrate_suite(&mut document);
         *suite = serde_json::to_value(document)?;
     }
     let marks = state.pointer_mut("/corpus/marks").and_then(Value::as_object_mut);

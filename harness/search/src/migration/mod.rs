@@ -1,5 +1,4 @@
 //! Reads the files of earlier releases as today's types. No other code of this crate knows their formats.
 
-pub(crate) mod crash_state;
+pub mod crash_state;
 pub(crate) mod exploration;
-pub(crate) mod plan;

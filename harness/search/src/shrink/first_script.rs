@@ -86,11 +86,11 @@ fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Sto
 #[cfg(test)]
 mod tests {
     use checker::{Checker as _, StaleReads};
+    use plan::Plan;
+    use plan::suite::{Embedded, Suite};
     use serde_json::json;
 
     use super::*;
-    use crate::plan::Plan;
-    use crate::plan::suite::{Embedded, Suite};
 
     #[test]
     fn the_first_script_has_the_abandoned_write_that_the_counterexample_omits() {

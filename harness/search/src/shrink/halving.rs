@@ -3,10 +3,11 @@
 //! If each fault causes the anomaly with a small probability, no short plan shows it in most runs, and
 //! delta debugging keeps every fault. So a half is accepted when any of its runs shows the anomaly.
 
+use plan::Plan;
+use plan::schedule::PlannedFault;
+
 use super::Search;
 use super::story::with_faults;
-use crate::plan::Plan;
-use crate::plan::schedule::PlannedFault;
 
 /// With fewer faults, scripts are quick enough to try first.
 const FAULTS_MIN: usize = 20;
@@ -50,8 +51,9 @@ fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::{Embedded, Suite};
+
     use super::*;
-    use crate::plan::suite::{Embedded, Suite};
 
     #[test]
     fn the_late_half_becomes_a_valid_plan_of_half_the_length() {

@@ -37,19 +37,18 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
+use batch::executor::{Executor, Stop};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding, History, Signature};
+use plan::Plan;
+use plan::schedule::PlannedFault;
+use rates::Rate;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
-
-pub(crate) use self::rates::is_result;
-use crate::plan::Plan;
-use crate::plan::schedule::PlannedFault;
-use crate::trials;
-use crate::trials::executor::{Executor, Stop};
-use rates::Rate;
 use scenario::scenario_of;
 use story::{Story, Told, with_faults};
+
+pub use self::rates::is_result;
 
 /// The longest idle times to try, shortest first.
 const GAPS: [Duration; 4] = [
@@ -64,25 +63,25 @@ const COPIES: u32 = 20;
 
 /// The parameters of shrinking.
 #[derive(Clone, Debug)]
-pub(crate) struct Shrink {
+pub struct Shrink {
     /// Number of runs of each candidate, all at once. Most of them must show the anomaly.
-    pub(crate) tries: usize,
+    pub tries: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
-    pub(crate) was_replayed: bool,
+    pub was_replayed: bool,
     /// When to stop.
-    pub(crate) deadline: Instant,
+    pub deadline: Instant,
     /// File for the smallest plan so far, which is thus kept if the search is interrupted.
-    pub(crate) out: PathBuf,
+    pub out: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
-    pub(crate) scratch: PathBuf,
-    pub(crate) executor: Executor,
+    pub scratch: PathBuf,
+    pub executor: Executor,
 }
 
 /// Which anomaly of a run to shrink. `None` stands for any.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Wanted<'w> {
-    pub(crate) checker: Option<&'w str>,
-    pub(crate) signature: Option<&'w Signature>,
+pub struct Wanted<'w> {
+    pub checker: Option<&'w str>,
+    pub signature: Option<&'w Signature>,
 }
 
 impl Wanted<'_> {
@@ -98,17 +97,17 @@ impl Wanted<'_> {
 
 /// The smallest plan that was found.
 #[derive(Clone, Debug)]
-pub(crate) struct Smallest {
-    pub(crate) plan: Plan,
+pub struct Smallest {
+    pub plan: Plan,
     /// The anomaly that the plan shows.
-    pub(crate) kind: Signature,
-    pub(crate) rate: Rate,
+    pub kind: Signature,
+    pub rate: Rate,
 }
 
 /// Error for a run that has no violation to shrink.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct NoViolation(String);
+pub struct NoViolation(String);
 
 /// The state of the search.
 struct Search<'s> {
@@ -131,7 +130,7 @@ struct Search<'s> {
 
 impl Shrink {
     /// Shrinks the first `wanted` anomaly that the run of `plan` in `directory` has found.
-    pub(crate) fn carry_out(
+    pub fn carry_out(
         &self,
         mut plan: Plan,
         directory: &RunDirectory,
@@ -139,8 +138,8 @@ impl Shrink {
         tell: &dyn Fn(&str),
     ) -> Result<Smallest> {
         plan.suite.pcap = false;
-        let findings: Vec<Finding> = trials::read(&directory.findings())?;
-        let history = crate::run::judge::read_history(&directory.history())?;
+        let findings: Vec<Finding> = batch::read(&directory.findings())?;
+        let history = run::judge::read_history(&directory.history())?;
         // A new bug comes before the known ones.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
@@ -309,7 +308,7 @@ impl Search<'_> {
 }
 
 /// Describes briefly what clients do in `plan`.
-pub(crate) fn told(plan: &Plan) -> String {
+pub fn told(plan: &Plan) -> String {
     let operations = match plan.script.len() {
         0 => return "all operations".to_owned(),
         1 => "1 operation".to_owned(),
@@ -323,7 +322,7 @@ pub(crate) fn told(plan: &Plan) -> String {
 }
 
 /// Returns the number of faults of `plan`, in words.
-pub(crate) fn faults_of(plan: &Plan) -> String {
+pub fn faults_of(plan: &Plan) -> String {
     match plan.faults.len() {
         1 if let Some(act) = scenario_of(&plan.faults[0]) => {
             format!("{}-step scenario within {:?}", act.steps.len(), plan.working_time())

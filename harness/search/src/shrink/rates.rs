@@ -4,14 +4,14 @@ use std::fmt;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
+use plan::{Plan, configuration};
 
 use super::story::with_faults;
 use super::{Search, faults_of, told};
-use crate::plan::{Plan, configuration};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Rate {
+pub struct Rate {
     pub(super) shown: usize,
     pub(super) runs: usize,
 }
@@ -87,7 +87,7 @@ impl Search<'_> {
         let text = format!(
             "# {} {RESULT_MARK} {kind}.\n{}",
             self.rate_of(plan),
-            crate::plan::references::to_yaml(plan)?
+            plan::references::to_yaml(plan)?
         );
         if let Some(earlier) = self.earlier_result.take() {
             let backup = (1..u32::MAX)
@@ -109,7 +109,7 @@ impl Search<'_> {
 const RESULT_MARK: &str = "of this plan showed:";
 
 /// Whether the file at `path` is the result of an earlier search.
-pub(crate) fn is_result(path: &std::path::Path) -> bool {
+pub fn is_result(path: &std::path::Path) -> bool {
     let text = decoding::read_text(path).unwrap_or_default();
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }

@@ -7,14 +7,14 @@
 use std::time::Duration;
 
 use checker::{Anomaly, FaultWindow};
+use plan::Plan;
+use plan::fault::Act;
+use plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
+use plan::schedule::PlannedFault;
 
 use super::Search;
 use super::rates::Rate;
 use super::story::with_faults;
-use crate::plan::Plan;
-use crate::plan::fault::Act;
-use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
-use crate::plan::schedule::PlannedFault;
 
 /// The longest warm-up and recovery of a cut plan.
 const PHASE_MAX: Duration = Duration::from_secs(1);

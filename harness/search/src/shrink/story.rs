@@ -12,12 +12,10 @@ use std::time::Duration;
 
 use checker::notes::Phase;
 use checker::{FaultWindow, Function, History, Operation, Value};
-
-use crate::plan::fault::Act;
-use crate::plan::schedule::PlannedFault;
-use crate::plan::script::Line;
-use crate::plan::suite::{Phases, Placement};
-use crate::plan::{Plan, PlannedClient};
+use plan::schedule::PlannedFault;
+use plan::script::Line;
+use plan::suite::{Phases, Placement};
+use plan::{Plan, PlannedClient};
 
 /// Time before the first operation or fault, in which clients connect.
 const LEAD: Duration = Duration::from_millis(50);
@@ -232,8 +230,9 @@ fn struck(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::{Embedded, Suite};
+
     use super::*;
-    use crate::plan::suite::{Embedded, Suite};
 
     fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)

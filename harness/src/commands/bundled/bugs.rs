@@ -1,16 +1,16 @@
 //! `schism bugs`: lists the bugs that can be planted in the store, and the suites that find them.
 
 use clap::Args;
+use plan::suite::Embedded;
 use store_cli::Failure;
 
 use crate::output::console::print_text;
-use crate::plan::suite::Embedded;
 
 /// Arguments of `schism bugs`
 #[derive(Debug, Args)]
 pub(crate) struct BugsArguments {
     /// Show only this bug, with the suite that finds it
-    bug: Option<crate::targets::bundled::Bug>,
+    bug: Option<bundled::Bug>,
 }
 
 const USAGE_HINT: &str = "\
@@ -22,9 +22,8 @@ To plant a bug in a suite of your own, write `bug: NAME`.";
 /// Prints every bug, or one with its suite.
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(true)?;
-    let is_requested =
-        |bug: &&crate::targets::bundled::Bug| arguments.bug.is_none_or(|it| it == **bug);
-    for bug in crate::targets::bundled::Bug::ALL.iter().filter(is_requested) {
+    let is_requested = |bug: &&bundled::Bug| arguments.bug.is_none_or(|it| it == **bug);
+    for bug in bundled::Bug::ALL.iter().filter(is_requested) {
         print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }
     match arguments.bug.and_then(|bug| Embedded::named(bug.name())) {

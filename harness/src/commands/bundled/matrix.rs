@@ -9,13 +9,13 @@ use clap::Args;
 use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
+use sweep::matrix::{EMBEDDED, complaints, render, run_cells};
+use sweep::{Cell, Grid, Table, Tally};
 
 use crate::options::execution::conclude;
 use crate::options::search::SearchOptions;
 use crate::output::console::{print_error, print_text, print_verbatim, style};
 use crate::output::result::Reporter;
-use crate::trials::sweep::matrix::{EMBEDDED, complaints, render, run_cells};
-use crate::trials::sweep::{Cell, Grid, Table, Tally};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which properties hold and which are

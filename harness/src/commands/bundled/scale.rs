@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
+use bundled::scale::{PolicyFile, ScaleController, is_log};
 use clap::Args;
+use run::pipeline::until_signal;
+use run::progress::signals::Interrupted;
 use store_cli::{AccessArguments, Failure, OutputGuard};
 
 use crate::output::console::print_text;
-use crate::run::pipeline::until_signal;
-use crate::run::progress::signals::Interrupted;
-use crate::targets::bundled::scale::{PolicyFile, ScaleController, is_log};
 
 const AFTER_HELP: &str = "\
 The policy is a YAML file (docs/store/scaling.md has every key):

@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use crate::targets::bundled::Bug;
+use bundled::Bug;
+use bundled::selftest::{run_trials, table};
 use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
@@ -12,7 +13,6 @@ use crate::options::execution::conclude;
 use crate::options::search::SearchOptions;
 use crate::output::console::{print_error, print_text, style};
 use crate::output::result::Reporter;
-use crate::trials::selftest::{run_trials, table};
 
 const EXAMPLES: &str = "\
 For each bug and seed, the suite of the bug is run until the expected checker reports a violation.
@@ -57,7 +57,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let text = table(&rows);
     reporter.add_table("", &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
-    let verdict = Verdict::worst(rows.iter().map(crate::trials::selftest::Row::verdict));
+    let verdict = Verdict::worst(rows.iter().map(bundled::selftest::Row::verdict));
     let kept = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()
     } else {

@@ -3,23 +3,23 @@
 use std::path::PathBuf;
 
 use anyhow::anyhow;
+use batch::Seeds;
+use batch::executor::Stop;
+use batch::subject::{Document, Subject};
 use checker::Verdict;
 use clap::Args;
+use cluster::network_mode::NetworkMode;
 use itertools::chain;
 use results::batch::Run;
+use search::bisect::{BuildResult, first_bad};
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, read_plan};
 use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::default_runs;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::trials::Seeds;
-use crate::trials::bisect::{BuildResult, first_bad};
-use crate::trials::executor::Stop;
-use crate::trials::subject::{Document, Subject};
 
 const EXAMPLES: &str = "\
 A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is

@@ -10,11 +10,11 @@ use checker::{Finding, History};
 use clap::Args;
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
+use run::judge::read_history;
 use store_cli::Failure;
 
 use crate::output::console::print_error;
 use crate::output::result::ResultFormat;
-use crate::run::judge::read_history;
 
 const HELP: &str = "\
 Times are seconds since the history began, and negative while the cluster starts. Lines are marked:
@@ -65,7 +65,7 @@ pub(crate) struct LogsArguments {
 fn time(text: &str) -> Result<i64, String> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
-    let time = seconds.map_or_else(|| crate::plan::words::duration(text), Ok)?;
+    let time = seconds.map_or_else(|| plan::words::duration(text), Ok)?;
     Ok(sign * i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
 }
 
@@ -144,7 +144,7 @@ impl LogsArguments {
         }
         let mut filter = Filter::default();
         if let Some(number) = self.counterexample {
-            let findings: Vec<Finding> = crate::trials::read(&run.findings())?;
+            let findings: Vec<Finding> = batch::read(&run.findings())?;
             let all = events.counterexamples(&findings);
             ensure!(
                 number.get() <= all.len(),

@@ -7,6 +7,8 @@ use checker::{Finding, Verdict};
 use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
+use run::judge;
+use run::pipeline::write_reports;
 use store_cli::Failure;
 
 use crate::options::check::CheckerOptions;
@@ -17,8 +19,6 @@ use crate::output::invocation::default_runs;
 use crate::output::result::{Reporter, ResultOptions};
 use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::output::terminal::print_verdict;
-use crate::run::judge;
-use crate::run::pipeline::write_reports;
 
 /// Arguments of `schism report`
 #[derive(Debug, Args)]

@@ -5,14 +5,15 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use cluster::tasks::{block_on, spawn};
+use run::progress::signals::{Interrupted, interrupted};
 use store_cli::Failure;
 use tokio::net::TcpListener;
 
-use crate::cluster::tasks::{block_on, spawn};
+use crate::commands::debugging::site;
+use crate::commands::debugging::site::{DocumentRoot, Site};
 use crate::output::console::{print_error, print_text};
 use crate::output::invocation::default_runs;
-use crate::run::progress::signals::{Interrupted, interrupted};
-use crate::trials::site::{self, DocumentRoot, Site};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -5,19 +5,18 @@ use std::time::{Duration, Instant};
 
 use checker::Verdict;
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::words::duration_or_seconds;
 use results::batch::Run;
 use results::{Bundle, shell_word};
+use search::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 use store_cli::{Failure, OutputGuard};
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::execution::ExecutorOptions;
 use crate::options::reproduction::{Reproduction, UnpackLocation};
 use crate::output::console::{print_error, print_text};
 use crate::output::invocation::{command_name, default_runs};
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::words::duration_or_seconds;
-use crate::trials;
-use crate::trials::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
 
 const AFTER_HELP: &str = "\
 The whole plan is replayed first, and no plan is saved unless it has failed.
@@ -72,7 +71,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let out = reproduction.resolve(&out)?;
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
-        let is_result = || trials::shrink::is_result(&out);
+        let is_result = || search::shrink::is_result(&out);
         guard
             .allow_only("--out", &out, "an earlier result of shrink", is_result)
             .map_err(Failure::usage)?;
@@ -85,7 +84,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         tries: arguments.times.into(),
         was_replayed: false,
         deadline: begun + arguments.time_limit.unwrap_or(default_limit),
-        scratch: trials::home(&out.with_file_name("shrinking")),
+        scratch: batch::home(&out.with_file_name("shrinking")),
         out: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
@@ -107,7 +106,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     }
     if arguments.result.results.is_some() {
         let copy = reporter.home(&default_runs())?.join("smallest.yaml");
-        trials::write_yaml(&plan, &copy).map_err(Failure::harness)?;
+        batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
     // The case is the search, which has succeeded.
     let case =

@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::anyhow;
 use clap::Args;
+use cluster::hosts::agent;
 use store_cli::Failure;
-
-use crate::cluster::hosts::agent;
 
 /// Arguments of `schism agent`
 #[derive(Debug, Args)]

@@ -1,11 +1,11 @@
 //! `schism guest`: runs a cluster inside the virtual machine of a recording.
 
+use batch::recording::run_in_guest;
 use clap::Args;
+use cluster::network_mode::NetworkMode;
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::input::read_plan;
-use crate::trials::recording::run_in_guest;
 
 #[derive(Debug, Args)]
 pub(crate) struct GuestArguments {
@@ -18,7 +18,7 @@ pub(crate) struct GuestArguments {
 pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&directory.plan())?;
-    crate::plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
+    plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
     let network_mode = if arguments.relays { NetworkMode::Relays } else { NetworkMode::Namespaces };
     run_in_guest(&plan, &directory, network_mode).map(|()| 0).map_err(Failure::harness)
 }

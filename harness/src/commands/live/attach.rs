@@ -7,13 +7,13 @@ use std::os::unix::net::UnixStream;
 use std::process::Command;
 
 use itertools::Itertools as _;
+use run::nemesis::control::Attachment;
 use sandbox::clock::find_program;
 use sandbox::isolation::attach;
 use store_cli::Failure;
 
 use super::client::{CLUSTER_VARIABLE, ControlClient};
 use super::sockets::DIRECTORY_VARIABLE;
-use crate::run::nemesis::control::Attachment;
 
 pub(super) fn command_or_shell(words: &[OsString]) -> Command {
     let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());

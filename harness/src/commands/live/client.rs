@@ -5,12 +5,10 @@ use std::os::unix::net::UnixStream;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
+use run::nemesis::control::{Answer, Attachment, CallError, PROTOCOL_VERSION, Reply, Request};
 use store_cli::Failure;
 
 use super::sockets::{SocketDirectory, parse_name};
-use crate::run::nemesis::control::{
-    Answer, Attachment, CallError, PROTOCOL_VERSION, Reply, Request,
-};
 
 pub(super) const CLUSTER_VARIABLE: &str = "SCHISM_CLUSTER";
 /// The exit code of a call that was right, but has timed out or failed.

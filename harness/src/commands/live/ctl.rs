@@ -5,6 +5,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::anyhow;
 use clap::Args;
+use plan::words::duration_or_seconds;
+use run::nemesis::control::{Answer, Request, StepRequest};
+use run::pipeline::without_repeated_causes;
+use run::progress::status_line;
 use serde_json::json;
 use store_cli::Failure;
 
@@ -12,10 +16,6 @@ use super::client::{ClusterOption, ControlClient};
 use super::steps;
 use crate::output::console::print_data;
 use crate::output::result::ResultFormat;
-use crate::plan::words::duration_or_seconds;
-use crate::run::nemesis::control::{Answer, Request, StepRequest};
-use crate::run::pipeline::without_repeated_causes;
-use crate::run::progress::status_line;
 
 const AFTER_HELP: &str = "\
 Calls:

@@ -3,11 +3,11 @@
 use std::ffi::OsString;
 
 use clap::Args;
+use run::nemesis::control::Request;
 use store_cli::Failure;
 
 use super::attach::{command_or_shell, run_attached};
 use super::client::ClusterOption;
-use crate::run::nemesis::control::Request;
 
 /// Arguments of `schism exec`
 #[derive(Debug, Args)]

@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use plan::registry;
+use plan::suite::known_failures::KEYSPACE_PREFIX;
+use plan::suite::variables::Values;
+use plan::suite::{NODES_MAX, OF_TARGETS, Suite};
+use plan::targets::TargetSpec;
+use plan::through_yaml::parse_entry;
 use serde_json::{Value, json};
+use targets::yaml as yaml_target;
 use workloads::{Protocol, WorkloadSpec};
 
 use crate::options::compose;
 use crate::options::input::suite_text;
-use crate::plan::registry;
-use crate::plan::suite::known_failures::KEYSPACE_PREFIX;
-use crate::plan::suite::variables::Values;
-use crate::plan::suite::{NODES_MAX, OF_TARGETS, Suite};
-use crate::plan::targets::TargetSpec;
-use crate::plan::through_yaml::parse_entry;
-use crate::targets::yaml as yaml_target;
 
 pub(super) const BUNDLED: &str = "schism";
 /// The keys that a suite for `schism up` may omit.
@@ -169,8 +169,9 @@ pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use plan::suite::{EMBEDDED, validate};
+
     use super::*;
-    use crate::plan::suite::{EMBEDDED, validate};
 
     #[test]
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {

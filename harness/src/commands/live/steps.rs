@@ -2,11 +2,10 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
+use plan::fault::selector::{Selector, State};
+use plan::registry;
+use run::nemesis::control::ALL_FAULTS;
 use serde_json::{Value, json};
-
-use crate::plan::fault::selector::{Selector, State};
-use crate::plan::registry;
-use crate::run::nemesis::control::ALL_FAULTS;
 
 /// Returns the step for a `call` to a cluster of these `nodes`.
 pub(super) fn parse(call: &str, words: &[String], nodes: &[String]) -> Result<Value> {

@@ -3,13 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use batch::executor::Stop;
+use batch::subject::{Document, Subject};
+use bench::compare::text::{comparison_text, headline};
+use bench::compare::{Comparison, Conditions, Turns, conditions};
+use bench::definition::{Benchmark, Options};
 use checker::{Reason, Undecided, Verdict, Waiver, WaiverSyntax};
 use clap::Args;
+use cluster::network_mode::NetworkMode;
 use results::Style;
 use results::batch::{Run, Scope};
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, suite_text};
 use crate::options::waive::{WaiveOption, refuse_known_gaps};
@@ -17,11 +22,6 @@ use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::profile::warn_about_measurements;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::bench::{Benchmark, Options};
-use crate::trials::compare::text::{comparison_text, headline};
-use crate::trials::compare::{Comparison, Conditions, Turns, conditions};
-use crate::trials::executor::Stop;
-use crate::trials::subject::{Document, Subject};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is

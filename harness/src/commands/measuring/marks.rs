@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
+use batch::read;
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
+use search::explore::State;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
 use crate::output::console::{print_error, print_text};
-use crate::trials::explore::State;
-use crate::trials::read;
 
 /// Arguments of `schism marks`
 #[derive(Debug, Args)]

@@ -7,12 +7,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::{Function, Value};
 use clap::{Args, Subcommand};
+use cluster::tasks::block_on;
 use store_cli::Failure;
 use workloads::{
     BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
 };
 
-use crate::cluster::tasks::block_on;
 use crate::output::console::print_text;
 
 const EXAMPLES: &str = "\

@@ -3,13 +3,12 @@
 use std::sync::LazyLock;
 
 use clap::Args;
+use plan::fault::{Entry, FaultKind, Parameter};
+use plan::registry;
 use store_cli::Failure;
 
 use crate::output::console::{print_text, style};
 use crate::output::help::FAULT_NAME_WIDTH;
-use crate::plan::fault::FaultKind;
-use crate::plan::fault::{Entry, Parameter};
-use crate::plan::registry;
 
 /// The beginning of the page `docs/reference/faults.md`.
 const PREFACE: &str = "\

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use ::compose::survey::{Subject, neighbouring_override};
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Args, ValueEnum};
+use plan::registry::built_in;
 use results::shell_word;
 use store_cli::Failure;
 
 use crate::options::compose;
 use crate::output::console::{print_error, print_text};
 use crate::output::help::manual_location;
-use crate::plan::registry::built_in;
 
 macro_rules! template {
     ($name:literal) => {
@@ -21,7 +21,7 @@ macro_rules! template {
     };
 }
 
-const PYTHON_ADAPTER: &str = include_str!("../../targets/yaml/built-in/clients/adapter.py");
+const PYTHON_ADAPTER: &str = include_str!("../../../targets/src/yaml/built-in/clients/adapter.py");
 const WORKFLOW: &str =
     include_str!("../../../../ci/examples/own-server/.github/workflows/schism.yml");
 const WORKFLOW_PATH: &str = ".github/workflows/schism.yml";
@@ -258,7 +258,7 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
         ),
         Subject::Database(it)
             if let Some(package) =
-                built_in(it.target).and_then(crate::targets::yaml::clients::missing_driver) =>
+                built_in(it.target).and_then(targets::yaml::clients::missing_driver) =>
         {
             format!("Its client needs python3 with {package}: pip install {package}")
         }

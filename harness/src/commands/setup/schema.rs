@@ -14,5 +14,5 @@ Editors with yaml-language-server use it for a suite beside that file whose firs
 
 /// Prints the schema.
 pub(crate) fn schema() -> Result<u8, Failure> {
-    print_text(&format!("{:#}", crate::plan::schema::schema())).map(|()| 0)
+    print_text(&format!("{:#}", plan::schema::schema())).map(|()| 0)
 }

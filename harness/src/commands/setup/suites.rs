@@ -1,10 +1,10 @@
 //! `schism suites`: lists the embedded suites, or prints one.
 
 use clap::Args;
+use plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 use store_cli::Failure;
 
 use crate::output::console::{print_text, style};
-use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
 
 /// Arguments of `schism suites`
 #[derive(Debug, Args)]

@@ -1,16 +1,14 @@
 //! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
 
 use itertools::Itertools as _;
+use plan::registry;
+use plan::suite::{Embedded, OF_TARGETS, Suite};
+use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
 use store_cli::Failure;
+use targets::yaml::clients;
 
-use crate::faults;
 use crate::output::console::print_text;
-use crate::plan::registry;
-use crate::plan::suite::{Embedded, OF_TARGETS, Suite};
-use crate::plan::targets::ResolvedTarget;
-use crate::plan::targets::TargetSpec;
-use crate::targets::yaml::clients;
 
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
     For any other server, start with `schism init`.";
@@ -113,7 +111,7 @@ fn support_table() -> String {
             workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));
     }
-    for fault in crate::plan::registry::faults() {
+    for fault in plan::registry::faults() {
         rows.push(row(format!("fault `{}`", fault.info.name), &|target| {
             fault.info.requires.iter().all(|it| target.supports(*it))
         }));

@@ -4,11 +4,15 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
+use batch::runs::Shard;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
+use cluster::network_mode::NetworkMode;
+use plan::suite::NODES_MAX;
+use search::explore::space::{Space, fault_kinds};
+use search::explore::{Explorer, State, lock};
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::execution::ExecutorOptions;
 use crate::options::input::{load_suite, seed};
 use crate::options::waive::WaiveOption;
@@ -16,10 +20,6 @@ use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::suite::NODES_MAX;
-use crate::trials::batch::Shard;
-use crate::trials::explore::space::{Space, fault_kinds};
-use crate::trials::explore::{Explorer, State, lock};
 
 /// A drawn cluster may have a spare node besides these.
 const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
@@ -73,7 +73,7 @@ pub(crate) struct ExploreArguments {
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
-    bug: Option<crate::plan::suite::PlantedBug>,
+    bug: Option<plan::suite::PlantedBug>,
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
@@ -151,7 +151,7 @@ fn fault_parser() -> impl TypedValueParser<Value = String> {
 }
 
 fn stored_kind(name: &str) -> String {
-    crate::plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
+    plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
 }
 
 /// Creates the directory of a new exploration. Returns it with its lock and its state.

@@ -5,7 +5,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, ensure};
+use batch::home;
+use batch::runs::{Record, claim, records};
 use clap::Args;
+use run::pipeline::without_repeated_causes;
+use search::explore::Parts;
 use store_cli::Failure;
 
 use crate::output::console::print_error;
@@ -13,10 +17,6 @@ use crate::output::github;
 use crate::output::invocation::{command_name, default_runs};
 use crate::output::result::{ResultOptions, conclusion_code};
 use crate::output::withhold::protect_results;
-use crate::run::pipeline::without_repeated_causes;
-use crate::trials::batch::{Record, claim, records};
-use crate::trials::explore::Parts;
-use crate::trials::home;
 
 const EXAMPLES: &str = "\
 If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.

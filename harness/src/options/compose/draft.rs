@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use anyhow::{Context, Result};
 use compose::survey::{Application, Database, Subject, Survey};
 use itertools::Itertools as _;
+use plan::registry::built_in;
 use serde_json::{Value, json};
 use workloads::Protocol;
 
 use super::cluster_text;
-use crate::plan::registry::built_in;
 
 const TEMPLATE_LOAD: &str =
     "{ workload: { test-template: { seconds: 60 } }, clients: 3, rate: 5, arrivals: closed-loop }";

@@ -7,13 +7,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use compose::survey::{Subject, Survey, neighbouring_override};
+use plan::suite::Suite;
 use results::shell_word;
 use serde_json::{Value, json};
 
 pub(crate) use self::draft::draft;
 use self::draft::flow;
 use crate::output::console::print_error;
-use crate::plan::suite::Suite;
 
 /// Whether `text` is a Compose file.
 pub(crate) fn is_in(text: &str) -> bool {

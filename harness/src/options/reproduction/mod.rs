@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use checker::{Finding, Verdict};
 use crash::{SavedState, SubjectSpec};
+use plan::Plan;
 use results::artifact::complete_copy;
 use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
@@ -21,7 +22,6 @@ pub(crate) use self::open::UnpackLocation;
 use super::input::read_plan;
 use crate::output::invocation::command_name;
 use crate::output::result::Reporter;
-use crate::plan::Plan;
 
 pub(crate) struct Reproduction {
     pub(crate) kind: ReproductionKind,

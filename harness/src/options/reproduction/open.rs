@@ -6,13 +6,13 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use crash::{SavedState, SubjectSpec};
 use results::{Bundle, RunDirectory};
+use search::crash_points::server::NETWORK_MODE;
 use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
 
 use super::{Reproduction, ReproductionKind};
 use crate::output::console::print_error;
-use crate::trials::crash_points::server::NETWORK_MODE;
 
 /// Where an archive is unpacked.
 #[derive(Clone, Copy)]

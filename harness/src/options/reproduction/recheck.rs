@@ -1,15 +1,15 @@
 //! Derives the findings of a reproduction again, without starting the program under test.
 
 use checker::{Budget, Checker, Finding, History, Verdict};
+use plan::Plan;
 use results::{Bundle, RunDirectory};
+use run::judge;
+use search::migration::crash_state;
 use store_cli::Failure;
 use workloads::CheckerCommand;
 
 use super::{Reproduction, ReproductionKind};
-use crate::migration::crash_state;
 use crate::output::console::print_error;
-use crate::plan::Plan;
-use crate::run::judge;
 
 impl Reproduction {
     /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use batch::executor::is_child;
 use clap::Args;
 use store_cli::Failure;
 
@@ -9,7 +10,6 @@ use super::{Reporter, ResultFormat};
 use crate::output::github;
 use crate::output::invocation::{default_runs, register_secrets};
 use crate::output::withhold::protect_results;
-use crate::trials::executor::is_child;
 
 const HEADING: &str = "Result";
 

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use batch::runs::{Batch, Event, Record, Selection};
 use clap::ValueEnum;
 use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
@@ -9,7 +10,6 @@ use store_cli::{Failure, HARNESS_FAILED};
 
 use crate::output::console::{print_data, print_text, style};
 use crate::output::failure::exit_code;
-use crate::trials::batch::{Batch, Event, Record, Selection};
 
 /// The version of the events of `--output ndjson`.
 const NDJSON_VERSION: u64 = 1;

@@ -4,11 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
+use batch::executor::{Stop, read_results, signal_count};
+use batch::runs::{Ending, Recorder, ensure_unused};
 use checker::{Finding, Verdict};
 use jiff::Timestamp;
 use results::RunDirectory;
 use results::batch::{Report, Run, Scope, Status};
 use results::known::KnownOutcome;
+use run::pipeline::without_repeated_causes;
+use run::progress::signals::Interrupted;
 use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
@@ -17,11 +21,6 @@ use crate::output::console::{self, print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::github;
 use crate::output::invocation::{self, command_line};
-use crate::run::pipeline::without_repeated_causes;
-use crate::run::progress::signals::Interrupted;
-use crate::trials;
-use crate::trials::batch::{Ending, Recorder, ensure_unused};
-use crate::trials::executor::{Stop, read_results, signal_count};
 
 /// The result of a command that is under way.
 pub(crate) struct Reporter {
@@ -78,7 +77,7 @@ impl Reporter {
             let home = results.join(&self.command);
             return create(&home).map(|()| home);
         }
-        let home = trials::home(runs);
+        let home = batch::home(runs);
         create(&home)?;
         self.record_in(&home)?;
         results::mark_as_latest(&home).map_err(Failure::usage)?;

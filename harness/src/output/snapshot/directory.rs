@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use batch::executor::{read_results, signal_count};
 use checker::Verdict;
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
@@ -23,7 +24,6 @@ use crate::output::console::print_error;
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_line;
 use crate::output::result::{CollectedFindings, Reporter};
-use crate::trials::executor::{read_results, signal_count};
 
 const EXTENSION: &str = "snap";
 

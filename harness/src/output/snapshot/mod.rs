@@ -8,6 +8,7 @@ mod file;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use batch::executor::signal_count;
 use checker::{Ruling, Verdict};
 use clap::Args;
 use results::batch::{Run, Status};
@@ -18,7 +19,6 @@ use self::file::SnapshotFile;
 use super::console::{self, print_error};
 use super::failure::exit_code;
 use super::result::{CollectedFindings, Reporter, SnapshotForm};
-use crate::trials::executor::signal_count;
 
 const HEADING: &str = "Snapshot";
 

@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use itertools::Itertools as _;
+use plan::impairment::Impairment;
+use plan::registry;
+use plan::suite::variables::Values;
+use plan::suite::{Suite, spread_replicas};
+use plan::targets::{BuiltIn, Capability, Description, TargetSpec};
 use results::sweep::dynamo::Datacentre;
 
 use super::{DynamoTable, Subject};
-use crate::plan::impairment::Impairment;
-use crate::plan::registry;
-use crate::plan::suite::variables::Values;
-use crate::plan::suite::{Suite, spread_replicas};
-use crate::plan::targets::BuiltIn;
-use crate::plan::targets::{Capability, Description, TargetSpec};
 
 const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;

@@ -14,18 +14,18 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
+use plan::suite::variables::Values;
+use plan::targets::Quorums;
+use plan::words::{duration_or_seconds, named};
 use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
+use run::quiesce::SETTLE;
 use settings::Quorum;
 use workloads::Level;
 
 use self::cluster::Cluster;
 use self::subject::Control;
-pub(crate) use self::subject::Subject;
+pub use self::subject::Subject;
 use super::{Fault, Grid};
-use crate::plan::suite::variables::Values;
-use crate::plan::targets::Quorums;
-use crate::plan::words::{duration_or_seconds, named};
-use crate::run::quiesce::SETTLE;
 
 /// The default operations per second of a configuration, on a lightweight target.
 const RATE: u32 = 100;
@@ -44,7 +44,7 @@ const LASTING_MAX: Duration = Duration::from_mins(5);
 /// The options of the table.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Experiment (lists are separated by commas)")]
-pub(crate) struct DynamoTable {
+pub struct DynamoTable {
     /// Replicas of each key, 2 to 5 [default: the suite's, else 3]
     #[arg(short, long, value_parser = value_parser!(u8).range(2..=5))]
     n: Option<u8>,
@@ -110,7 +110,7 @@ struct Experiments<'a> {
 
 impl DynamoTable {
     /// Returns what is measured on `subject`, and the cells to run.
-    pub(crate) fn compose(&self, subject: &Subject) -> Result<(Setup, Grid)> {
+    pub fn compose(&self, subject: &Subject) -> Result<(Setup, Grid)> {
         let (control, quorums) = subject.control(&subject.parse(&Values::new())?)?;
         let cluster = self.cluster(subject, Values::new())?;
         let experiments = Experiments { options: self, subject, cluster, control, quorums };

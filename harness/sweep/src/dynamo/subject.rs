@@ -1,15 +1,14 @@
 //! The database that the built-in table measures, and how its R and W are set.
 
 use anyhow::{Result, bail};
+use plan::suite::variables::Values;
+use plan::suite::{Suite, variables};
+use plan::targets::{Capability, Quorums};
 use workloads::Level;
-
-use crate::plan::suite::Suite;
-use crate::plan::suite::variables::{self, Values};
-use crate::plan::targets::{Capability, Quorums};
 
 /// The bundled store, a ready-made target, or the cluster of a suite.
 #[derive(Debug)]
-pub(crate) struct Subject {
+pub struct Subject {
     /// The name of the suite's file, or of the target.
     pub(super) name: String,
     text: String,
@@ -30,7 +29,7 @@ pub(super) enum Control {
 
 impl Subject {
     /// Returns a built-in target, with time for servers that start slowly.
-    pub(crate) fn target(name: &str) -> Subject {
+    pub fn target(name: &str) -> Subject {
         let text = serde_json::json!({
             "suite": "dynamo",
             "cluster": { "nodes": 3, "target": name },
@@ -41,7 +40,7 @@ impl Subject {
         Subject { name: name.to_owned(), text: text.to_string(), is_suite: false }
     }
 
-    pub(crate) fn suite(file: &str, text: &str) -> Subject {
+    pub fn suite(file: &str, text: &str) -> Subject {
         Subject { name: file.to_owned(), text: text.to_owned(), is_suite: true }
     }
 

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use itertools::Itertools as _;
+use plan::suite::variables::Values;
+use plan::suite::{Load, Suite, Timeouts, validate};
 use results::sweep::Expected;
 use results::sweep::dynamo::{Experiment, Keyspace, Setup};
 use serde_json::{Value, json};
@@ -12,13 +14,10 @@ use serde_yaml::with::singleton_map_recursive;
 use workloads::WorkloadSpec;
 
 use super::{Control, Experiments};
-use crate::plan::suite::variables::Values;
-use crate::plan::suite::{Load, Suite, Timeouts, validate};
-
-use crate::trials::sweep::faults::Column;
-use crate::trials::sweep::grid::heading;
-use crate::trials::sweep::prediction::Prediction;
-use crate::trials::sweep::{Fault, Faults, Grid};
+use crate::faults::Column;
+use crate::grid::heading;
+use crate::prediction::Prediction;
+use crate::{Fault, Faults, Grid};
 
 /// The freshness probes run this many times as long as a fault of the bundled store, or of another target.
 const PROBING_FACTOR: u32 = 8;

@@ -8,20 +8,20 @@ mod text;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use batch::Outcome;
+use batch::seed_search::{NextRun, Progress, Search};
 use checker::Verdict;
 
-pub(crate) use self::text::{complaints, render};
+pub use self::text::{complaints, render};
 use super::prediction::Prediction;
 use super::{Grid, Tally};
-use crate::trials::Outcome;
-use crate::trials::search::{NextRun, Progress, Search};
 
 /// The table embedded in the binary.
-pub(crate) const EMBEDDED: &str = include_str!("../../../../../ci/suites/matrix.yaml");
+pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
 
 /// Runs the cells with these `numbers`, and calls `print` with a line for each. Returns the results so far, and
 /// whether all cells were run.
-pub(crate) fn run_cells<'g>(
+pub fn run_cells<'g>(
     search: &Search,
     grid: &'g Grid,
     numbers: &[usize],
@@ -42,7 +42,7 @@ pub(crate) fn run_cells<'g>(
 
 impl Tally<'_> {
     /// Returns whether the runs agree with all predictions of the cell.
-    pub(crate) fn agreement(&self) -> Verdict {
+    pub fn agreement(&self) -> Verdict {
         Verdict::worst(self.cell.predictions.iter().map(|it| self.agreement_with(it)))
     }
 

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use Verdict::{Invalid, Unknown, Valid};
+use batch::executor::Executor;
+use plan::suite::Suite;
 
 use super::*;
-use crate::plan::suite::Suite;
-use crate::trials::executor::Executor;
-use crate::trials::sweep::Table;
-use crate::trials::sweep::tally::tests::outcome;
+use crate::Table;
+use crate::tally::tests::outcome;
 
 const SMALL: &str = "\
 properties: { LIN: linearizability, NLW: lost-writes }

@@ -3,13 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use checker::Verdict;
-use checker::pluralize;
+use checker::{Verdict, pluralize};
 use itertools::Itertools as _;
 use results::sweep::Expected;
 
-use crate::trials::sweep::prediction::Prediction;
-use crate::trials::sweep::{Cell, Grid, Tally};
+use crate::prediction::Prediction;
+use crate::{Cell, Grid, Tally};
 
 /// Prefix of results that theory did not predict.
 const DISAGREES: &str = "!!";
@@ -19,7 +18,7 @@ const LEGEND: &str =
 
 /// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
 /// are left out.
-pub(crate) fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
+pub fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
     let columns = grid.faults.iter().map(|it| it.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
@@ -53,7 +52,7 @@ fn mark(tally: &Tally<'_>, prediction: &Prediction) -> String {
 }
 
 /// Returns a sentence for each prediction that was not confirmed.
-pub(crate) fn complaints(tally: &Tally<'_>) -> Vec<String> {
+pub fn complaints(tally: &Tally<'_>) -> Vec<String> {
     let complain = |prediction: &Prediction| {
         let result = match (tally.agreement_with(prediction), &prediction.expected) {
             (Verdict::Valid, _) => return None,

@@ -7,15 +7,15 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
+use plan::Plan;
+use plan::suite::{Suite, ValidationError, steps};
+use plan::targets::templates::CLIENTS_DIRECTORY;
+use plan::targets::{Description, LoginSpec, NodeContext};
 use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
 use super::{BuiltIn, Definition};
-use crate::plan::Plan;
-use crate::plan::suite::{Suite, ValidationError, steps};
-use crate::plan::targets::templates::CLIENTS_DIRECTORY;
-use crate::plan::targets::{Description, LoginSpec, NodeContext};
 
 /// Stands in where users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
@@ -25,7 +25,7 @@ macro_rules! files {
 }
 
 /// The name and text of each file.
-pub(crate) const FILES: &[(&str, &str)] = files!("adapter.py" "cassandra_client.py" "consul_client.py" "couchdb_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
+pub const FILES: &[(&str, &str)] = files!("adapter.py" "cassandra_client.py" "consul_client.py" "couchdb_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
 
 static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")
@@ -44,7 +44,7 @@ pub(super) fn runs_client(target: &BuiltIn) -> bool {
 }
 
 /// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
-pub(crate) fn missing_driver(target: &BuiltIn) -> Option<&'static str> {
+pub fn missing_driver(target: &BuiltIn) -> Option<&'static str> {
     missing_package(target, target.name == "mysql")
 }
 
@@ -82,10 +82,7 @@ impl Definition {
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        missing_package(
-            crate::plan::registry::built_in(target)?,
-            has_password && !self.runs_mariadb(),
-        )
+        missing_package(plan::registry::built_in(target)?, has_password && !self.runs_mariadb())
     }
 
     /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.

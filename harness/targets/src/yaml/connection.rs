@@ -6,9 +6,9 @@ use std::net::SocketAddr;
 use itertools::Itertools as _;
 use minijinja::context;
 use minijinja::value::Serde;
+use plan::suite::{ValidationError, steps};
 
 use super::{Definition, Templates, Variables};
-use crate::plan::suite::{ValidationError, steps};
 
 type Strings = BTreeMap<String, String>;
 

@@ -1,16 +1,13 @@
 //! Renders the launch of a node from the templates of a YAML target.
 
-use std::collections::BTreeMap;
-
+use cluster::http::Endpoint;
 use minijinja::context;
+use plan::suite::{ValidationError, spread_replicas, steps};
+use plan::targets::templates::{Templates, Variables};
+use plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use sandbox::image::ENTRYPOINT;
 
 use super::Definition;
-use crate::cluster::http::Endpoint;
-use crate::plan::suite::{ValidationError, spread_replicas, steps};
-use crate::plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
-
-use crate::plan::targets::templates::{Templates, Variables};
 
 impl Definition {
     pub(super) fn templates(&self, variables: Variables) -> Templates {
@@ -37,15 +34,15 @@ impl Definition {
     }
 
     /// Returns how a node starts with `program`, or else with the target's own.
-    pub(crate) fn render_launch(
+    pub fn render_launch(
         &self,
         variables: Variables,
         program: Option<&str>,
     ) -> Result<Launch, ValidationError> {
         let description = self.description_of(&variables.node);
         let templates = self.templates(variables);
-        let Some(program) = program else { return templates.launch(description) };
-        let launch = templates.with(context! { program }).launch(description)?;
+        let Some(program) = program else { return render(&templates, description) };
+        let launch = render(&templates.with(context! { program }), description)?;
         Ok(Launch { program: Some(program.to_owned()), ..launch })
     }
 
@@ -75,77 +72,61 @@ impl Definition {
     }
 }
 
-impl Templates {
-    /// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
-    fn launch(&self, target: &Description) -> Result<Launch, ValidationError> {
-        if target.stop_timeout.is_some_and(|it| it.is_zero()) {
-            return Err(ValidationError::at(
-                steps!["target", "stop-timeout"],
-                "must be greater than zero",
-            ));
-        }
-        let restart = target.restart.unwrap_or_default();
-        let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
-        if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
-            return Err(ValidationError::at(
-                steps!["target", "may-exit"],
-                "needs a `restart` policy",
-            ));
-        }
-        let mut command = self.command("start", &target.start)?;
-        if command.is_empty() {
-            command.push(ENTRYPOINT.to_owned());
-        }
-        for (field, check) in [("ready", &target.ready), ("leader", &target.leader)] {
-            check.as_ref().map(|check| self.check(field, check)).transpose()?;
-        }
-        self.command("setup", &target.setup)?;
-        self.command("promote", &target.promote)?;
-        Ok(Launch {
-            environment: self.map("environment", &target.environment)?,
-            files: self.map("files", &target.files)?,
-            metrics: target.metrics.as_ref().map(|url| self.text("metrics", url)).transpose()?,
-            program: target.program.clone(),
-            version: self.command("version", &target.version)?,
-            stop_signal: target.stop_signal,
-            stop_timeout: target.stop_timeout,
-            stop_exit_code: target.stop_exit_code,
-            private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),
-            fail_on_log: target.fail_on_log.clone(),
-            restart,
-            may_exit,
-            after_start: self.command("after-start", &target.after_start)?,
-            host_names: self.command("host-names", &target.host_names)?,
-            ..Launch::new(command)
-        })
+/// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
+fn render(templates: &Templates, target: &Description) -> Result<Launch, ValidationError> {
+    if target.stop_timeout.is_some_and(|it| it.is_zero()) {
+        return Err(ValidationError::at(
+            steps!["target", "stop-timeout"],
+            "must be greater than zero",
+        ));
     }
+    let restart = target.restart.unwrap_or_default();
+    let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
+    if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
+        return Err(ValidationError::at(steps!["target", "may-exit"], "needs a `restart` policy"));
+    }
+    let mut command = templates.command("start", &target.start)?;
+    if command.is_empty() {
+        command.push(ENTRYPOINT.to_owned());
+    }
+    for (field, check) in [("ready", &target.ready), ("leader", &target.leader)] {
+        check.as_ref().map(|check| render_check(templates, field, check)).transpose()?;
+    }
+    templates.command("setup", &target.setup)?;
+    templates.command("promote", &target.promote)?;
+    Ok(Launch {
+        environment: templates.map("environment", &target.environment)?,
+        files: templates.map("files", &target.files)?,
+        metrics: target.metrics.as_ref().map(|url| templates.text("metrics", url)).transpose()?,
+        program: target.program.clone(),
+        version: templates.command("version", &target.version)?,
+        stop_signal: target.stop_signal,
+        stop_timeout: target.stop_timeout,
+        stop_exit_code: target.stop_exit_code,
+        private_tmp: target.private_tmp.unwrap_or(!target.roles.is_empty()),
+        fail_on_log: target.fail_on_log.clone(),
+        restart,
+        may_exit,
+        after_start: templates.command("after-start", &target.after_start)?,
+        host_names: templates.command("host-names", &target.host_names)?,
+        ..Launch::new(command)
+    })
+}
 
-    pub(super) fn check(&self, field: &str, check: &Check) -> Result<Check, ValidationError> {
-        Ok(match check {
-            Check::Tcp(address) => Check::Tcp(self.text(field, address)?),
-            Check::Http(url) => {
-                let url = self.text(field, url)?;
-                Endpoint::parse(&url).map_err(|error| {
-                    ValidationError::at(steps!["target", field], error.to_string())
-                })?;
-                Check::Http(url)
-            }
-            Check::Command(command) => Check::Command(self.command(field, command)?),
-        })
-    }
-
-    pub(super) fn map(
-        &self,
-        field: &str,
-        map: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<String, String>, ValidationError> {
-        let mut rendered = BTreeMap::new();
-        for (name, text) in map {
-            let locate = |it: ValidationError| {
-                ValidationError::at(steps!["target", field, name.as_str()], it.message)
-            };
-            rendered.insert(name.clone(), self.text(field, text).map_err(locate)?);
+/// Renders the `check` of `field`.
+pub(super) fn render_check(
+    templates: &Templates,
+    field: &str,
+    check: &Check,
+) -> Result<Check, ValidationError> {
+    Ok(match check {
+        Check::Tcp(address) => Check::Tcp(templates.text(field, address)?),
+        Check::Http(url) => {
+            let url = templates.text(field, url)?;
+            Endpoint::parse(&url)
+                .map_err(|error| ValidationError::at(steps!["target", field], error.to_string()))?;
+            Check::Http(url)
         }
-        Ok(rendered)
-    }
+        Check::Command(command) => Check::Command(templates.command(field, command)?),
+    })
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use minijinja::context;
 use minijinja::value::Serde;
+use plan::suite::{ValidationError, steps};
+use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use plan::targets::{MembershipCommands, NodeContext};
 use workloads::BoxFuture;
 
 use super::{Definition, Templates, Variables};
-use crate::plan::suite::{ValidationError, steps};
-use crate::plan::targets::membership::{Change, ChangeError, MembershipApi, View};
-use crate::plan::targets::{MembershipCommands, NodeContext};
 
 impl Definition {
     fn commands(&self, node: &NodeContext) -> Result<&MembershipCommands> {

@@ -1,6 +1,6 @@
 //! A target that YAML describes: templates for its commands and files, and a built-in or subprocess client.
 
-pub(crate) mod clients;
+pub mod clients;
 mod connection;
 mod joining;
 mod launch;
@@ -16,26 +16,26 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use async_trait::async_trait;
+use cluster::http;
 use itertools::Itertools as _;
-use tokio::net::TcpStream;
-use workloads::{Driver, Leadership, Protocol};
-
-pub(crate) use self::ready_made::for_role;
-pub(crate) use crate::plan::targets::templates::{Addresses, Member, Templates, Variables};
-
-use crate::cluster::http;
-use crate::plan::Plan;
-use crate::plan::fault::FaultSpec;
-use crate::plan::suite::{NODES_MAX, Suite, ValidationError, steps};
-use crate::plan::targets::membership::MembershipApi;
-use crate::plan::targets::{
+use plan::Plan;
+use plan::fault::FaultSpec;
+use plan::suite::{NODES_MAX, Suite, ValidationError, steps};
+use plan::targets::membership::MembershipApi;
+pub(crate) use plan::targets::templates::Templates;
+pub use plan::targets::templates::{Addresses, Member, Variables};
+use plan::targets::{
     BuiltIn, Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext,
     NodeKind, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
 };
+use tokio::net::TcpStream;
+use workloads::{Driver, Leadership, Protocol};
+
+pub use self::ready_made::for_role;
 
 /// A complete description.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Definition {
+pub struct Definition {
     name: String,
     client: Protocol,
     /// The services to which `login` may refer.
@@ -122,7 +122,7 @@ impl Definition {
 
     /// Returns an error unless `node` passes the check in `field`.
     async fn passes(&self, node: &NodeContext, field: &str, check: &Check) -> Result<()> {
-        let check = self.templates(node.into()).check(field, check)?;
+        let check = launch::render_check(&self.templates(node.into()), field, check)?;
         match check {
             Check::Tcp(address) => {
                 let stream = TcpStream::connect(&address).await;
@@ -343,8 +343,9 @@ impl Repairer for Definition {
 
 #[cfg(test)]
 mod tests {
+    use cluster::probe::Probe;
+
     use super::*;
-    use crate::cluster::probe::Probe;
 
     #[tokio::test]
     async fn a_command_shows_by_its_exit_code_that_a_node_is_ready() {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function;
+use plan::suite::{ValidationError, steps};
 use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::Definition;
-use crate::plan::suite::{ValidationError, steps};
 
 /// The keys of `operations`.
 const DATATYPES: [(&str, Datatype); 11] = [

@@ -5,12 +5,12 @@
 //! checker takes all nodes that serve clients for one database.
 
 use itertools::Itertools as _;
+use plan::registry;
+use plan::suite::{ValidationError, steps};
+use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
 use super::{BuiltIn, Definition};
-use crate::plan::registry;
-use crate::plan::suite::{ValidationError, steps};
-use crate::plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 
 /// Returns the target that each role names in `like`.
 pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, ValidationError> {
@@ -31,7 +31,7 @@ fn find_base(role: &NodeRole) -> Result<Option<BuiltIn>, String> {
 }
 
 /// Returns the target `name`, or why a role cannot run it.
-pub(crate) fn for_role(name: &str) -> Result<BuiltIn, String> {
+pub fn for_role(name: &str) -> Result<BuiltIn, String> {
     let fits = |it: &&BuiltIn| it.description().roles.is_empty();
     let why = match registry::built_in(name) {
         Some(base) if fits(&base) => return Ok(*base),
@@ -150,9 +150,9 @@ impl Definition {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use plan::targets::templates::{Member, Variables};
 
-    use crate::plan::targets::templates::{Member, Variables};
+    use super::*;
 
     fn target(yaml: &str) -> Definition {
         Definition::new(&serde_yaml::from_str(yaml).unwrap(), None).unwrap()

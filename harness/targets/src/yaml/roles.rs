@@ -1,13 +1,13 @@
 //! Looks up the settings of a node, which its role may override.
 
-use workloads::Protocol;
-
-use super::Definition;
-use crate::plan::suite::{ValidationError, steps};
-use crate::plan::targets::{
+use plan::suite::{ValidationError, steps};
+use plan::targets::{
     DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMade,
     resolve_dependencies,
 };
+use workloads::Protocol;
+
+use super::Definition;
 
 impl Definition {
     /// Returns a group for each role, or else one of all `nodes`.

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use checker::Function;
+use plan::suite::{Load, Suite};
+use plan::targets::NodeContext;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use workloads::{BrokenClient, Protocol};
 
 use super::{Definition, has_client};
-use crate::plan::suite::{Load, Suite};
-use crate::plan::targets::NodeContext;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

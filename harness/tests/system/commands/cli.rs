@@ -35,7 +35,7 @@ fn help_on_running_names_every_fault_in_a_column_of_its_own() {
     let list = text.lines().skip_while(|line| !line.starts_with("Faults")).skip(1);
     let first_column =
         list.filter(|line| !line.starts_with("   ")).filter_map(|it| it.split_whitespace().next());
-    let faults = harness::plan::fault::catalogue().iter().map(|it| it.kind);
+    let faults = plan::fault::catalogue().iter().map(|it| it.kind);
     assert!(first_column.eq(faults), "{text}");
 }
 

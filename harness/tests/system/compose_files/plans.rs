@@ -1,6 +1,6 @@
 //! Tests plans and refusals, with saved output of Compose. They need neither Compose nor images.
 
-use harness::plan::Plan;
+use plan::Plan;
 use serde_json::{Value, json};
 
 use crate::workspace::{Workspace, assert_has, project};

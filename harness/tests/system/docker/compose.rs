@@ -6,8 +6,7 @@ use std::{fs, thread};
 
 use super::engine::{base_image, docker};
 use crate::require;
-use crate::workspace::SCHISM;
-use crate::workspace::{Workspace, assert_has, expect, project};
+use crate::workspace::{SCHISM, Workspace, assert_has, expect, project};
 
 /// A copy of the example, whose containers, volumes and images are removed when this is dropped.
 struct Deployment {

@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
-use harness::plan::suite::Embedded;
 use itertools::Itertools as _;
+use plan::suite::Embedded;
 
 use super::engine::{BUNDLED_STORE, Containers, ETCD, docker, suite};
 use crate::hosts::lab::eventually;

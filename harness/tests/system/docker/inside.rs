@@ -3,8 +3,7 @@
 use std::fs::File;
 
 use super::engine::{BUNDLED_STORE, Containers, ETCD, docker, suite};
-use crate::workspace::SCHISM;
-use crate::workspace::{Workspace, assert_has, expect};
+use crate::workspace::{SCHISM, Workspace, assert_has, expect};
 
 /// Asserts that `suite` is valid, and runs in the network `mode`, with the options for `purpose`.
 fn assert_valid(purpose: &str, suite: &str, mode: &str) {

@@ -4,10 +4,10 @@ use std::process::ExitCode;
 use std::{env, fs, panic};
 
 use anyhow::{Result, bail};
-use harness::faults::{CustomFault, Evidence, Injection, register};
-use harness::plan::Plan;
-use harness::plan::suite::Suite;
-use harness::plan::targets::Capability;
+use faults::{CustomFault, Evidence, Injection, register};
+use plan::Plan;
+use plan::suite::Suite;
+use plan::targets::Capability;
 use serde::Deserialize;
 
 use crate::workspace::{Printed, Workspace, assert_has, expect};

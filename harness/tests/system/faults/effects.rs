@@ -121,7 +121,7 @@ fn every_fault_leaves_evidence_and_a_sound_store_survives_it() {
     let faults = runs.map(std::thread::JoinHandle::join).map(Result::unwrap).concat();
     let kinds: Vec<&str> = faults.iter().map(|fault| fault.kind.as_str()).collect();
     // The bundled store has no `crash-point`.
-    for entry in harness::plan::fault::catalogue().iter().filter(|it| it.kind != "crash-point") {
+    for entry in plan::fault::catalogue().iter().filter(|it| it.kind != "crash-point") {
         assert!(kinds.contains(&entry.kind), "no {} among {kinds:?}", entry.kind);
     }
     for fault in &faults {
@@ -406,7 +406,7 @@ fn a_fault_of_any_kind_that_finds_nothing_to_break_makes_the_run_unknown() {
     // Clients send packets to dead nodes too, and the bundled store has no `crash-point`.
     // `a_network_fault_without_matching_traffic_is_unknown` covers the last two, which need namespaces.
     let exempt = ["client-partition", "crash-point", "reset", "port-partition"];
-    for entry in harness::plan::fault::catalogue().iter().filter(|it| !exempt.contains(&it.kind)) {
+    for entry in plan::fault::catalogue().iter().filter(|it| !exempt.contains(&it.kind)) {
         let idle = faults.iter().rfind(|fault| fault.kind == entry.kind);
         assert!(idle.is_some_and(|fault| !fault.took_effect), "{}: {idle:#?}", entry.kind);
     }

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use checker::History;
-use harness::plan::Plan;
+use plan::Plan;
 
 use crate::workspace::Workspace;
 
@@ -59,7 +59,7 @@ fn ten_faults_a_second_all_bite() {
 /// in ascending order.
 fn lateness(plan: &Plan, history: &History) -> Vec<Duration> {
     let asked = history.faults();
-    let since_plan = |fault: &harness::plan::schedule::PlannedFault| {
+    let since_plan = |fault: &plan::schedule::PlannedFault| {
         let window = asked.iter().find(|window| window.fault == fault.fault);
         let asked = window.and_then(|window| window.asked).expect("every fault was asked for");
         Duration::from_nanos(asked).saturating_sub(fault.at)

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use harness::plan::skew::{ClockFunction, Skew};
-use harness::targets::bundled::control;
+use bundled::control;
 use jiff::SignedDuration;
+use plan::skew::{ClockFunction, Skew};
 use sandbox::clock::{ClockController, Reading, preload, true_micros};
 use store::client::resp::Reply;
 use workloads::connection::Connection;

@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use harness::plan::seed::Seed;
-use harness::plan::suite::Embedded;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plan::seed::Seed;
+use plan::suite::Embedded;
 use rand::RngExt;
 
 use super::lab::{Lab, eventually};

@@ -18,12 +18,12 @@ use std::time::{Duration, Instant};
 
 use nix::sched::{CloneFlags, setns};
 use nix::unistd::Pid;
-use sandbox::isolation::{fork_setup, namespaces::new_network};
+use sandbox::isolation::fork_setup;
+use sandbox::isolation::namespaces::new_network;
 use tempfile::TempDir;
 
 use crate::require;
 use crate::runner::skip;
-
 pub(crate) use crate::workspace::SCHISM;
 const SSHD: &str = "/usr/sbin/sshd";
 const DEADLINE: Duration = Duration::from_mins(3);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 
-use harness::plan::suite::Embedded;
+use plan::suite::Embedded;
 
 use super::lab::Lab;
 use super::verdicts::SHORT;

@@ -5,7 +5,7 @@ use std::io::BufReader;
 use std::os::unix::fs::MetadataExt;
 
 use checker::History;
-use harness::plan::suite::Embedded;
+use plan::suite::Embedded;
 
 use super::lab::{BUILD, Lab, SCHISM, entries, eventually};
 use crate::require;

@@ -151,7 +151,7 @@ timeouts: { startup: 2m }
 workloads: [{ workload: { register: { keys: 20 } }, clients: 8, rate: 100, timeout: 5s }]",
     );
     let script = include_str!("every_fault.sh");
-    for entry in harness::plan::fault::catalogue() {
+    for entry in plan::fault::catalogue() {
         assert_has(&format!("{script}{MEMBERSHIP}"), &format!(" {}", entry.kind));
     }
     // The command without an effect makes the run unknown.

@@ -4,12 +4,11 @@
 //! configuration of a node, `yaml bench` a benchmark, `yaml crash` a crash test, and `yaml other` anything else.
 
 use anyhow::{Context, Result, bail};
-use harness::plan::suite::Suite;
+use plan::suite::Suite;
 use serde_yaml::{Mapping, Value};
 
 use super::{Page, check_pages};
-use crate::workspace::SCHISM;
-use crate::workspace::{Workspace, assert_has, project};
+use crate::workspace::{SCHISM, Workspace, assert_has, project};
 
 /// Supplies the keys that an example leaves out.
 const DEFAULT_SUITE: &str = "

@@ -3,14 +3,13 @@
 use std::env;
 use std::path::Path;
 
-use harness::plan::Plan;
-use harness::plan::suite::Suite;
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::suite::Suite;
 
 use super::Page;
 use crate::require;
-use crate::workspace::SCHISM;
-use crate::workspace::{Workspace, assert_has, expect, project};
+use crate::workspace::{SCHISM, Workspace, assert_has, expect, project};
 
 /// Builds the Rust client from cached crates, and lints it.
 const CARGO_ENVIRONMENT: [(&str, &str); 3] = [

@@ -1,7 +1,8 @@
 //! Tests `schism bench` against servers whose behaviour is known, and against real ones.
 
 use std::process::Command;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 

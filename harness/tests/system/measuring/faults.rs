@@ -1,6 +1,7 @@
 //! Tests benchmarks with faults and with a spike, and what Passed needs.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use results::bench::{Bench, Period};
 

@@ -19,9 +19,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use harness::plan::fault::catalogue;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getuid};
+use plan::fault::catalogue;
 use serde_json::Value;
 
 use crate::leftovers::{Machine, await_nothing_left, processes_of};

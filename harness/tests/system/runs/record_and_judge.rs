@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use checker::{Function, History, Value, Verdict};
-use harness::plan::seed::Seed;
-use harness::run::clients::pacing::Pacing;
-use harness::run::clients::slot::ClientSlot;
-use harness::run::clients::worker::Worker;
-use harness::run::final_reads::FinalReads;
-use harness::run::history::clock::Clock;
-use harness::run::history::recorder::Recorder;
+use plan::seed::Seed;
+use run::clients::pacing::Pacing;
+use run::clients::slot::ClientSlot;
+use run::clients::worker::Worker;
+use run::final_reads::FinalReads;
+use run::history::clock::Clock;
+use run::history::recorder::Recorder;
 use tokio::sync::watch;
 use workloads::{
     BoxFuture, Client, Completion, Connector, Invocation, RegisterOptions, SetOptions, Workload,

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use harness::plan::seed::Seed;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plan::seed::Seed;
 use rand::RngExt;
 
 use super::probe::{DEADLINE, Probe, Running, everyone};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use harness::plan::suite::Suite;
+use plan::suite::Suite;
 use serde_json::Value;
 
 use self::validator::Schema;

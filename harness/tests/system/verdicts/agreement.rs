@@ -3,7 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use harness::plan::Plan;
+use plan::Plan;
 use results::explore::Exploration;
 use serde_json::Value;
 

@@ -16,19 +16,19 @@ use results::RunInfo;
 use results::bench::{Check, Gate, GateMetric, Step};
 
 use self::tolerance::Metric;
-pub(crate) use self::tolerance::{ROUNDS_MAX, Tolerance};
+pub use self::tolerance::{ROUNDS_MAX, Tolerance};
 use super::figure::Delays;
 use super::{CHANCE, Ratio, Round, conditions};
-use crate::run::bench::Conclusion;
+use crate::runner::Conclusion;
 
 /// The rounds of both sides.
-pub(crate) struct Rounds<'r> {
+pub struct Rounds<'r> {
     /// Empty without a baseline.
-    pub(crate) baseline: &'r [Round],
+    pub baseline: &'r [Round],
     /// *Requires* at least three.
-    pub(crate) candidate: &'r [Round],
+    pub candidate: &'r [Round],
     /// Whether the sides alternated.
-    pub(crate) are_pairs: bool,
+    pub are_pairs: bool,
 }
 
 /// One metric of one step, with its tolerance.
@@ -41,12 +41,7 @@ struct Limit {
 
 impl Rounds<'_> {
     /// Returns the result. Metrics are decided only if the sides are comparable, or `waivers` accept that they are not.
-    pub(crate) fn judge(
-        &self,
-        tolerances: &[Tolerance],
-        waivers: &[Waiver],
-        info: RunInfo,
-    ) -> Gate {
+    pub fn judge(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
         let [old, new] = [self.baseline, self.candidate].map(Round::gated);
         let gaps = conditions::gaps(&old, &new, self.are_pairs).into_iter();
         let mut conclusion =

@@ -5,19 +5,19 @@ use std::str::FromStr;
 use results::Percentile;
 use results::bench::{Period, Step};
 
-use crate::plan::bench::split_period;
-use crate::trials::compare::Ratio;
-use crate::trials::compare::figure::Delays;
-use crate::trials::compare::ratio::quantile;
+use crate::compare::Ratio;
+use crate::compare::figure::Delays;
+use crate::compare::ratio::quantile;
+use crate::definition::split_period;
 
 /// The most rounds of a gate.
-pub(crate) const ROUNDS_MAX: usize = 1000;
+pub const ROUNDS_MAX: usize = 1000;
 /// An interval that only just fits decides in half of all attempts. One that is narrower by this factor does in four of five.
 const POWER: f64 = 1.4;
 
 /// An entry of `--tolerance`.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Tolerance {
+pub struct Tolerance {
     /// `None` stands for the usual metrics of a step.
     metric: Option<Metric>,
     percent: f64,
@@ -30,15 +30,15 @@ pub(super) enum Metric {
 }
 
 impl Tolerance {
-    pub(crate) const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
+    pub const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
 
     /// Whether it needs faults or a spike.
-    pub(crate) fn needs_periods(&self) -> bool {
+    pub fn needs_periods(&self) -> bool {
         matches!(self.metric, Some(Metric::Latency(Some(_), _)))
     }
 
     /// Returns the highest percentile that it limits at a fixed rate.
-    pub(crate) fn percentile(&self) -> Option<Percentile> {
+    pub fn percentile(&self) -> Option<Percentile> {
         match self.metric {
             None => Some(Percentile::P99),
             Some(Metric::Latency(_, percentile)) => Some(percentile),

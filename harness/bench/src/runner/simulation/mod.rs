@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use checker::Ruling;
+use plan::seed::Seed;
 use results::Percentiles;
 use results::bench::{NodeShare, Period, Recording, Step};
 use tokio::time::Instant;
@@ -17,8 +18,7 @@ use super::connection::{Demand, InFlight};
 use super::faults::FaultEvent;
 use super::stalls::Probing;
 use super::step::Measurement;
-use crate::plan::bench::{Benchmark, Options, Threshold};
-use crate::plan::seed::Seed;
+use crate::definition::{Benchmark, Options, Threshold};
 
 /// One second of warm-up, and ten that are measured.
 const FILE: &str =

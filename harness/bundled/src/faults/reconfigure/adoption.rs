@@ -5,14 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-
 use std::time::Duration;
 
+use cluster::tasks::{JoinSet, join_all};
+use plan::configuration::Configuration;
 use tokio::time::sleep;
 
-use crate::cluster::tasks::{JoinSet, join_all};
-use crate::plan::configuration::Configuration;
-use crate::targets::bundled::keyspaces::has_adopted;
+use crate::keyspaces::has_adopted;
 
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
@@ -70,13 +69,13 @@ async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static 
 
 #[cfg(test)]
 mod tests {
+    use plan::configuration::{Reconfiguration, Weights};
+    use plan::suite::smoke_with;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
     use tokio::task::JoinHandle;
 
     use super::*;
-    use crate::plan::configuration::{Reconfiguration, Weights};
-    use crate::plan::suite::smoke_with;
 
     /// Returns a configuration before and after `n5` has lost its share of the ring.
     fn before_and_after() -> (Configuration, Configuration) {
@@ -90,7 +89,7 @@ mod tests {
 
     /// Starts a node `n1` that has this configuration, and answers until its task is aborted.
     async fn n1_with(configuration: &Configuration) -> (SocketAddr, JoinHandle<()>) {
-        let mut sets = crate::targets::bundled::keyspaces::replica_sets(configuration, "n1");
+        let mut sets = crate::keyspaces::replica_sets(configuration, "n1");
         sets.insert("default/n1".to_owned());
         let rows = sets.iter().map(|set| format!("*2\r\n${}\r\n{set}\r\n$1\r\n0\r\n", set.len()));
         let reply = format!("*{}\r\n{}", sets.len(), rows.collect::<Vec<_>>().concat());

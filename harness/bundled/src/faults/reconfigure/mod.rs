@@ -14,15 +14,16 @@ mod adoption;
 
 use std::collections::BTreeMap;
 
-use self::adoption::{Adoption, THE_NEW_ONE};
-use super::prelude::*;
-use crate::plan::configuration;
-use crate::plan::configuration::{
+use faults::prelude::*;
+use plan::configuration;
+use plan::configuration::{
     Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights, validate_weights,
 };
-use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::known_keyspace;
-use crate::plan::targets::keyspaces::ConfigEdit;
+use plan::schedule::PlannedFault;
+use plan::suite::known_keyspace;
+use plan::targets::keyspaces::ConfigEdit;
+
+use self::adoption::{Adoption, THE_NEW_ONE};
 
 fault_options! {
     /// Parameters of a change of every node's configuration.
@@ -33,7 +34,7 @@ fault_options! {
         /// The new share of the ring by node; a node of weight 0 holds no keys. `weights` of `cluster` has the
         /// initial weights.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        #[schemars(with = "crate::plan::schema::values::NodeWeights")]
+        #[schemars(with = "plan::schema::values::NodeWeights")]
         pub weights: Weights,
     }
 }
@@ -57,7 +58,7 @@ impl ReconfigureSpec {
 }
 
 /// A change of the configuration.
-pub(crate) struct Reconfigure {
+pub struct Reconfigure {
     change: Reconfiguration,
     /// The members of the cluster when the fault began.
     members: Vec<String>,
@@ -231,9 +232,10 @@ impl FaultAction for Reconfigure {
 
 #[cfg(test)]
 mod tests {
+    use plan::Plan;
+    use plan::suite::smoke_with;
+
     use super::*;
-    use crate::plan::Plan;
-    use crate::plan::suite::smoke_with;
 
     fn refusal(of_cluster: &str, faults: &[&str]) -> String {
         smoke_with(of_cluster, faults).expect_err("a mistake")

@@ -10,9 +10,9 @@ use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use sandbox::isolation;
 
-use crate::cluster::hosts::protocol::{Hello, Welcome};
-use crate::cluster::hosts::turn::try_lock;
-use crate::cluster::instance::own_program;
+use crate::hosts::protocol::{Hello, Welcome};
+use crate::hosts::turn::try_lock;
+use crate::instance::own_program;
 
 /// How long the agent of an earlier run may take to end, and the interval between two looks.
 const HANDOVER: Duration = Duration::from_secs(3);
@@ -55,7 +55,7 @@ fn reserve() -> Result<UnixDatagram> {
 }
 
 /// Returns the IPv4 addresses of this machine.
-pub(in crate::cluster::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
+pub(in crate::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
     let all = nix::ifaddrs::getifaddrs().context("failed to list the addresses of the machine")?;
     Ok(all.filter_map(|it| Some(it.address?.as_sockaddr_in()?.ip())).collect())
 }

@@ -18,6 +18,8 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::mpsc::{Sender, channel};
 
+use admission::Admitted;
+pub(super) use admission::own_addresses;
 use anyhow::{Context, Result, anyhow, bail};
 use nix::unistd::alarm;
 use sandbox::network::nftables::{Firewall, LEASE};
@@ -25,14 +27,12 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::protocol::{Call, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
-use admission::Admitted;
-pub(super) use admission::own_addresses;
 
 /// Serves a harness until it leaves. `home` is an empty directory for the node, which is removed at the
 /// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty.
 ///
 /// *Requires* a single-threaded process.
-pub(crate) fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
+pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     writeln!(io::stdout(), "{READY}")?;
     let Some((number, hello)) = await_hello()? else { return Ok(()) };
     // The sandbox forks, and the parent would keep the alarm.

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::cluster::clocks;
-use crate::cluster::hosts::protocol::{FromAgent, NodeCall, Status};
-use crate::cluster::instance::{Instance, LOG};
-use crate::cluster::sync_watch::SyncWatch;
-use crate::cluster::tasks::{self, block_on};
+use crate::hosts::protocol::{FromAgent, NodeCall, Status};
+use crate::instance::{Instance, LOG};
+use crate::sync_watch::SyncWatch;
+use crate::tasks::block_on;
+use crate::{clocks, tasks};
 
 /// The interval between two statuses: that at which the harness looks at nodes.
 const STATUS_EVERY: Duration = Duration::from_millis(50);

@@ -3,7 +3,7 @@
 use rand::RngExt;
 
 use super::*;
-use crate::plan::seed::Seed;
+use crate::seed::Seed;
 
 const POLICY: &str = "{ min: 3, max: 6, operations: { grow: 100, shrink: 50 }, \
                       p99: { grow: 50ms, shrink: 20ms }, disk-bytes: { grow: 1e9, shrink: 8e8 }, \

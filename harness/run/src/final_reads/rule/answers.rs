@@ -9,8 +9,8 @@ use workloads::Invocation;
 
 use super::differences::differences;
 use super::{Context, Subject};
-use crate::run::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
-use crate::run::evidence::workload_history::WorkloadHistory;
+use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
+use crate::evidence::workload_history::WorkloadHistory;
 
 const NO_REPLY: &str = "no reply";
 
@@ -39,11 +39,11 @@ pub(super) struct Answers<'a> {
 
 /// A read that lacks an answer.
 #[derive(Clone)]
-pub(crate) struct Gap {
+pub struct Gap {
     pub(crate) node: String,
-    pub(crate) function: String,
-    pub(crate) key: String,
-    pub(crate) error: String,
+    pub function: String,
+    pub key: String,
+    pub error: String,
 }
 
 /// Whose answers a round needs.

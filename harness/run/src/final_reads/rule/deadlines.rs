@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use checker::History;
 use checker::notes::{Crash, FinalReadsBegin, RoundKind, StarvedDeadline, TargetState};
+use plan::Plan;
 
-use crate::plan::Plan;
-use crate::run::supervisor::cpu_credit;
+use crate::supervisor::cpu_credit;
 
 const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSIONS_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;

@@ -11,7 +11,7 @@ use workloads::{Invocation, ReplyPart, Workload};
 
 use super::answers::Answers;
 use super::{Context, Subject};
-use crate::run::evidence::workload_history::WorkloadHistory;
+use crate::evidence::workload_history::WorkloadHistory;
 
 /// Compares the replies to each of `reads`, given the `history` of the updates.
 pub(crate) fn differences<'v>(

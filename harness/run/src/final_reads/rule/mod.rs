@@ -27,17 +27,17 @@ use checker::notes::{
     RoundKind, RunNote as _, TargetState,
 };
 use checker::{Event, History, Reason, Rounds};
+use plan::targets::{Capability, IsolatedRead};
+use plan::{Plan, configuration};
 use workloads::Invocation;
 
 use self::answers::Answers;
-pub(crate) use self::answers::Gap;
+pub use self::answers::Gap;
 use self::deadlines::{Deadlines, nanos};
 pub(super) use self::differences::differences;
 use self::isolation::Isolation;
 use self::stage::Stage;
 pub(crate) use self::subject::Subject;
-use crate::plan::targets::{Capability, IsolatedRead};
-use crate::plan::{Plan, configuration};
 
 const STAGES: &[RoundKind] = &[
     RoundKind::Local,
@@ -50,22 +50,22 @@ const STAGES: &[RoundKind] = &[
 const CONVERGING: &[RoundKind] = STAGES.split_at(2).0;
 
 /// The obligations of a plan's workloads.
-pub(crate) struct Rule<'p> {
+pub struct Rule<'p> {
     plan: &'p Plan,
     pub(super) subjects: Vec<Subject>,
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
     /// Whether queues and logs are drained. A crash state that will crash again must keep its messages.
-    pub(crate) drains: bool,
+    pub drains: bool,
 }
 
 /// The present, on the clock of the history.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Now {
+pub struct Now {
     /// In nanoseconds since the run began.
-    pub(crate) time: u64,
+    pub time: u64,
     /// How much of the final reads the machine has taken from the nodes.
-    pub(crate) lost: Duration,
+    pub lost: Duration,
 }
 
 pub(crate) enum Action {
@@ -82,12 +82,12 @@ pub(crate) enum Action {
 }
 
 /// One round of one workload.
-pub(crate) struct Request {
+pub struct Request {
     /// The index of the workload.
-    pub(crate) load: usize,
-    pub(crate) round: Round,
+    pub load: usize,
+    pub round: Round,
     /// Each goes to every node.
-    pub(crate) invocations: Vec<Invocation>,
+    pub invocations: Vec<Invocation>,
     pub(crate) nodes: Vec<String>,
     /// The nodes that have had their time to answer, each with the error that stands for its replies.
     pub(crate) abandoned: BTreeMap<String, String>,
@@ -96,20 +96,20 @@ pub(crate) struct Request {
     pub(crate) as_replica_reads: BTreeMap<String, &'static str>,
 }
 
-pub(crate) struct Wait {
+pub struct Wait {
     /// In nanoseconds since the run began.
-    pub(crate) until: u64,
+    pub until: u64,
     /// The reason for the wait, for the progress message, and its deadline. `None` between rounds that hold.
     pub(crate) cause: Option<(String, u64)>,
 }
 
 /// What the steps after the final reads need to know.
-pub(crate) struct Ending {
+pub struct Ending {
     pub(crate) is_quiescent: bool,
     /// The reads that were given up, other than local ones that ordinary reads have followed.
-    pub(crate) unanswered: Vec<Gap>,
+    pub unanswered: Vec<Gap>,
     /// Whether a drain ended without data that it should have delivered.
-    pub(crate) has_undelivered: bool,
+    pub has_undelivered: bool,
 }
 
 /// The history, as the stages see it.
@@ -130,7 +130,7 @@ struct Context<'a> {
 
 impl<'p> Rule<'p> {
     /// *Requires* that `history` has all changes of the configuration.
-    pub(crate) fn new(plan: &'p Plan, history: &History) -> Rule<'p> {
+    pub fn new(plan: &'p Plan, history: &History) -> Rule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
         let subjects = suite.workloads.iter().map(|load| Subject::new(&suite, load)).collect();
         let isolated_reads = suite.cluster.target().info.isolated_reads;

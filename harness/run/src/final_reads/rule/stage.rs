@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use checker::AwaitedData;
 use checker::notes::{Limits, Round, RoundKind, TargetState};
+use plan::seed::Seed;
 use rand::RngExt as _;
 use workloads::Invocation;
 
@@ -19,8 +20,7 @@ use super::answers::{Answers, Gap};
 use super::deadlines::{Due, Recovery, nanos};
 use super::misses::Misses;
 use super::{Context, Now, Request, Subject, Wait};
-use crate::plan::seed::Seed;
-use crate::run::clients::local_reads;
+use crate::clients::local_reads;
 
 /// One round may hold by chance: a balanced read may avoid the replica that lacks a write.
 const ROUNDS: usize = 3;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
 use checker::{AwaitedData, Budget, Checker, Function, History, Needs, Obligations, Operation};
+use plan::suite::{Load, Suite};
+use plan::targets::IsolatedRead;
 use workloads::{Invocation, Workload};
 
 use super::Context;
-use crate::plan::suite::{Load, Suite};
-use crate::plan::targets::IsolatedRead;
-use crate::run::clients::local_reads::{INFERRED, ISOLATED};
-use crate::run::clients::{final_transactions, needs_all_replicas, start_drain};
-use crate::run::evidence::workload_history::WorkloadHistory;
+use crate::clients::local_reads::{INFERRED, ISOLATED};
+use crate::clients::{final_transactions, needs_all_replicas, start_drain};
+use crate::evidence::workload_history::WorkloadHistory;
 
 pub(crate) struct Subject {
     pub(crate) workload: Arc<dyn Workload>,

@@ -1,13 +1,13 @@
 //! Draws correct servers that meet their deadlines, and plants lasting defects in them.
 
 use checker::notes::TargetState;
+use plan::seed::Seed;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 
 use super::run::{RECOVERY, Scenario};
 use super::server::{Data, Node, QUIESCE, Routing, Server, State, Update};
-use crate::plan::seed::Seed;
 
 /// Each data type, with each choice of its checkers.
 const WORKLOADS: [(Data, &[&str]); 16] = [

@@ -13,8 +13,8 @@ use super::requests::first_read;
 use super::run::{MS, Outcome, RECOVERY, SILENCE, Scenario, Simulation};
 use super::server::{Node, QUIESCE, Routing};
 use super::{expect, for_each_seed};
-use crate::run::evidence::silence::{Failure, Responses};
-use crate::run::final_reads::shell::Reader as _;
+use crate::evidence::silence::{Failure, Responses};
+use crate::final_reads::shell::Reader as _;
 
 impl Simulation<'_> {
     /// Records what followers answer before the faults.

@@ -13,18 +13,18 @@ use checker::notes::{
 };
 use checker::{Budget, Event, Finding, Function, History, Value, Verdict};
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::suite::Suite;
 use serde_json::json;
 use workloads::{Completion, Invocation};
 
 use super::requests::{first_read, request_of};
 use super::server::{Data, QUIESCE, Routing, Server};
-use crate::plan::Plan;
-use crate::plan::suite::Suite;
-use crate::run::clients::worker::{complete, invoked};
-use crate::run::final_reads::rule::{Now, Request, Rule, Wait};
-use crate::run::final_reads::shell::{Reader, execute};
-use crate::run::final_reads::{comparison, drain};
-use crate::run::judge::judge_run;
+use crate::clients::worker::{complete, invoked};
+use crate::final_reads::rule::{Now, Request, Rule, Wait};
+use crate::final_reads::shell::{Reader, execute};
+use crate::final_reads::{comparison, drain};
+use crate::judge::judge_run;
 
 pub(super) const MS: u64 = 1_000_000;
 /// When the final reads begin, in milliseconds.
@@ -50,7 +50,7 @@ pub(super) struct Scenario {
 }
 
 pub(super) struct Outcome {
-    pub(super) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
     pub(super) history: History,
     /// How long the final reads took, in milliseconds.
     pub(super) duration: u64,

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 /// Recorded instead of evidence if the node was not running.
-pub(crate) const NOT_RUNNING: &str = "not running";
+pub const NOT_RUNNING: &str = "not running";
 
 /// The measurements of a fault. The default has none, and shows no effect.
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// The name of the measurement which says what a node did on corrupted files.
-    pub(crate) const ON_CORRUPTED_DISK: &str = "on the corrupted disk";
+    pub const ON_CORRUPTED_DISK: &str = "on the corrupted disk";
 
     /// Returns a measurement that proves that the fault took effect.
     pub fn effect(name: &str, value: impl Into<Value>) -> Evidence {
@@ -36,25 +36,25 @@ impl Evidence {
         self
     }
 
-    pub(crate) fn merge(&mut self, later: Evidence) {
+    pub fn merge(&mut self, later: Evidence) {
         self.notes.extend(later.notes);
         self.is_effective |= later.is_effective;
     }
 
     /// Records a measurement. Replaces an earlier one with the same name.
-    pub(crate) fn note(&mut self, name: &str, value: impl Serialize) {
+    pub fn note(&mut self, name: &str, value: impl Serialize) {
         self.notes.insert(name.to_owned(), json!(value));
     }
 
     /// Records a measurement of each node. For a single node, the value is recorded without its
     /// name.
-    pub(crate) fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
+    pub fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
         let alone = if of.len() == 1 { of.values().next() } else { None };
         self.notes.insert(name.to_owned(), alone.map_or_else(|| json!(of), |it| json!(it)));
     }
 
     /// Adds a sentence to the report's list of what was not checked.
-    pub(crate) fn note_unchecked(&mut self, sentence: &str) {
+    pub fn note_unchecked(&mut self, sentence: &str) {
         let list =
             self.notes.entry(FaultWindow::NOT_CHECKED.to_owned()).or_insert_with(|| json!([]));
         if let Some(list) = list.as_array_mut().filter(|list| !list.contains(&json!(sentence))) {
@@ -63,23 +63,23 @@ impl Evidence {
     }
 
     /// Sets whether the measurements show an effect.
-    pub(crate) fn set_effective(&mut self, is_effective: bool) {
+    pub fn set_effective(&mut self, is_effective: bool) {
         self.is_effective = is_effective;
     }
 
     /// Returns all measurements.
-    pub(crate) fn notes(&self) -> &Note {
+    pub fn notes(&self) -> &Note {
         &self.notes
     }
 
     /// Returns whether the measurements show an effect.
-    pub(crate) fn shows_effect(&self) -> bool {
+    pub fn shows_effect(&self) -> bool {
         self.is_effective
     }
 }
 
 /// Converts a duration to the format of the history.
-pub(crate) fn millis(duration: std::time::Duration) -> Value {
+pub fn millis(duration: std::time::Duration) -> Value {
     json!(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
 }
 

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use checker::notes::Wan;
+use cluster::Carriage;
+use plan::fault::Impaired;
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
 use sandbox::network::fabric::Carried;
 use serde_json::json;
 
 use super::Evidence;
-use crate::cluster::Carriage;
-use crate::plan::fault::Impaired;
-use crate::plan::grudge::Grudge;
-use crate::plan::impairment::Impairment;
 
 /// Size of an Ethernet frame with a TCP acknowledgement, in bits.
 const PACKET_BITS_MIN: u64 = 66 * 8;
@@ -24,7 +24,7 @@ const EXPECTED_MIN: f64 = 0.01;
 const SURE: f64 = 20.0;
 
 /// Records what the `impaired` links carried between two readings.
-pub(crate) fn measure_links(
+pub fn measure_links(
     impaired: &Impaired,
     before: &Carriage,
     after: &Carriage,

@@ -9,20 +9,18 @@ mod on_disk;
 
 use anyhow::Result;
 use async_trait::async_trait;
-
-use crate::cluster::Cluster;
-use crate::plan::fault::{Act, Fault, FaultKind, Tag};
-use crate::plan::registry;
-use crate::plan::scenario::Scenario;
+use cluster::Cluster;
+pub use evidence::{Evidence, NOT_RUNNING, millis};
+pub use links::measure_links;
+pub(crate) use links::measure_wan;
 use on_disk::OnDisk;
-
-pub use evidence::Evidence;
-pub(crate) use evidence::{NOT_RUNNING, millis};
-pub(crate) use links::{measure_links, measure_wan};
+use plan::fault::{Act, Fault, FaultKind, Tag};
+use plan::registry;
+use plan::scenario::Scenario;
 
 /// A fault that is applied to a cluster. *Order of calls*: `inject poll* heal measure?`.
 #[async_trait]
-pub(crate) trait FaultAction: Send + 'static {
+pub trait FaultAction: Send + 'static {
     /// Injects the fault.
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()>;
     /// Continues the fault. Called every few dozen milliseconds while it is in force.
@@ -55,7 +53,7 @@ pub(crate) trait FaultAction: Send + 'static {
 
 /// How far an injected fault has got.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FaultProgress {
+pub enum FaultProgress {
     /// It is still on its way to its effect.
     Applying,
     /// Its effect lasts until it is healed.
@@ -65,7 +63,7 @@ pub(crate) enum FaultProgress {
 }
 
 /// Returns the entry of `F` for the registry.
-pub(crate) const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
+pub const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
     FaultKind::new::<F>(|act| {
         let data = act.data::<F>().expect("the act was looked up by its kind");
         Box::new(Box::new(F::nemesis(data.clone())) as Box<dyn FaultAction>)
@@ -73,7 +71,7 @@ pub(crate) const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
 }
 
 /// The entry of scenarios, whose steps the scheduler runs itself.
-pub(crate) const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
+pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
 /// Returns the state that carries out `act`. *Requires* that it is no scenario.
 pub(crate) fn nemesis_of(act: &Act) -> Box<dyn FaultAction> {
@@ -86,16 +84,16 @@ pub(crate) fn nemesis_of(act: &Act) -> Box<dyn FaultAction> {
 }
 
 /// What a fault works on.
-pub(crate) struct FaultContext<'a> {
+pub struct FaultContext<'a> {
     /// Number of the fault, by which the network distinguishes the cuts of different faults.
-    pub(crate) fault: u64,
-    pub(crate) cluster: &'a mut Cluster,
+    pub fault: u64,
+    pub cluster: &'a mut Cluster,
     /// Where the fault records its measurements.
-    pub(crate) evidence: &'a mut Evidence,
+    pub evidence: &'a mut Evidence,
 }
 
 /// What remains to be done after a fault was healed.
-pub(crate) enum Healed {
+pub enum Healed {
     /// Nothing.
     Over,
     /// These nodes were just started, and are not back yet. The caller follows them in the
@@ -107,7 +105,7 @@ pub(crate) enum Healed {
 
 impl Healed {
     /// Starts `nodes` again, if there are any.
-    pub(crate) async fn restart(nodes: &[String], cluster: &mut Cluster) -> Result<Healed> {
+    pub async fn restart(nodes: &[String], cluster: &mut Cluster) -> Result<Healed> {
         if nodes.is_empty() {
             return Ok(Healed::Over);
         }

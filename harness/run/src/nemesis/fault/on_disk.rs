@@ -1,13 +1,13 @@
 //! Wraps every disk fault, so that it counts only if the server's data was on the disk.
 
-use checker::FaultWindow;
-
-use super::{Evidence, FaultAction, FaultContext, FaultProgress, Healed};
-use crate::cluster::off_disk::{describe_recovery, remedy};
-use crate::cluster::{Cluster, DataLocation};
-use crate::plan::targets::Capability;
 use anyhow::Result;
 use async_trait::async_trait;
+use checker::FaultWindow;
+use cluster::off_disk::{describe_recovery, remedy};
+use cluster::{Cluster, DataLocation};
+use plan::targets::Capability;
+
+use super::{Evidence, FaultAction, FaultContext, FaultProgress, Healed};
 
 /// A fault of the disks of `nodes`.
 pub(super) struct OnDisk {

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cluster::probe::Probe;
+use cluster::quiescence::{compare_dependencies, quiesce};
+use cluster::tasks::JoinSet;
+use plan::targets::Capability;
 use workloads::Protocol;
 
 use super::RoundContext;
-use crate::cluster::probe::Probe;
-use crate::cluster::quiescence::{compare_dependencies, quiesce};
-use crate::cluster::tasks::JoinSet;
-use crate::plan::targets::Capability;
-use crate::run::GLANCE;
+use crate::GLANCE;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 

@@ -12,15 +12,15 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::{FaultWindow, Kind};
+use cluster::Cluster;
+use plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct};
+use plan::schedule::PlannedFault;
 use tokio::sync::watch;
 
 use self::round::{Round, RoundState};
 use super::Nemesis;
 use super::recording::describe;
-use crate::cluster::Cluster;
-use crate::plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct};
-use crate::plan::schedule::PlannedFault;
-use crate::run::nemesis::fault::Evidence;
+use crate::nemesis::fault::Evidence;
 
 /// The scenarios of a run.
 #[derive(Default)]

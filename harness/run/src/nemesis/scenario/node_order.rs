@@ -1,10 +1,10 @@
 //! The order of nodes from which the selectors of a round choose.
 
+use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
+use plan::fault::selector::Bindings;
 
 use super::RoundContext;
-use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::selector::Bindings;
 
 /// Returns all nodes that lead. That of another shard may have been too slow for `query`, and must not count as a
 /// new leader later.

@@ -5,6 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use cluster::Cluster;
+use cluster::leadership::LeaderQuery;
+use plan::fault::selector::Bindings;
+use plan::fault::{Act, Tag, TimedAct};
+use plan::scenario::{FaultStep, ScenarioAct, ScenarioStep, Trigger};
+use plan::schedule::PlannedFault;
+use plan::seed::Seed;
+use plan::suite::{Suite, ValidationError};
+use plan::{scenario, shuffled};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::Instant;
@@ -12,16 +21,7 @@ use tokio::time::Instant;
 use super::RoundContext;
 use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::Listener;
-use crate::cluster::Cluster;
-use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, Tag, TimedAct};
-use crate::plan::scenario::{self, FaultStep, ScenarioAct, ScenarioStep, Trigger};
-use crate::plan::schedule::PlannedFault;
-use crate::plan::seed::Seed;
-use crate::plan::shuffled;
-use crate::plan::suite::{Suite, ValidationError};
-use crate::run::nemesis::Nemesis;
+use crate::nemesis::Nemesis;
 
 pub(super) enum RoundState {
     Waiting,

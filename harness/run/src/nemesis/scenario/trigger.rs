@@ -5,19 +5,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use anyhow::Result;
-use checker::{Effect, object_effect};
-use checker::{Event, Function, Kind, Process};
+use checker::{Effect, Event, Function, Kind, Process, object_effect};
+use cluster::Cluster;
 use logs::Watcher;
+use plan::fault::FilePattern;
+use plan::fault::selector::Bindings;
+use plan::scenario::{Selection, Trigger};
 use regex_lite::Regex;
 
 use super::RoundContext;
 use super::convergence::ConvergenceQuery;
 use super::round::ImpossibleStep;
-use crate::cluster::Cluster;
-use crate::plan::fault::FilePattern;
-use crate::plan::fault::selector::Bindings;
-use crate::plan::scenario::{Selection, Trigger};
-use crate::run::history::recorder::Observer;
+use crate::history::recorder::Observer;
 
 /// Listens for one event on some nodes.
 pub(super) enum Listener {

@@ -3,10 +3,11 @@
 //! Only stopped processes and complete partitions leave such nodes. Under any other fault, such as a
 //! one-way partition or a slow disk, a correct protocol may never finish an election.
 
-use crate::cluster::Cluster;
-use crate::plan::fault::{Act, Tag};
-use crate::plan::targets::NodeGroup;
-use crate::run::nemesis::Nemesis;
+use cluster::Cluster;
+use plan::fault::{Act, Tag};
+use plan::targets::NodeGroup;
+
+use crate::nemesis::Nemesis;
 
 /// Returns the running members of `group` that reach each other and no other member, in the order
 /// of their names, if they are a majority.

@@ -13,13 +13,13 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::ElectionTimeout;
+use cluster::Cluster;
+use plan::suite::Suite;
 
 use self::majority::connected_majority;
 use self::suspicion::Suspicion;
-use crate::cluster::Cluster;
-use crate::plan::suite::Suite;
-use crate::run::history::recorder::Recorder;
-use crate::run::nemesis::Nemesis;
+use crate::history::recorder::Recorder;
+use crate::nemesis::Nemesis;
 
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
 const DEADLINES_MAX: u32 = 4;

@@ -7,14 +7,13 @@
 use std::time::Duration;
 
 use checker::notes::Period;
+use cluster::Cluster;
+use cluster::leadership::{Standings, ask_within};
+use cluster::probe::Probe;
+use cluster::starvation::LostTime;
+use cluster::tasks::JoinSet;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
-
-use crate::cluster::Cluster;
-use crate::cluster::leadership::{Standings, ask_within};
-use crate::cluster::probe::Probe;
-use crate::cluster::starvation::LostTime;
-use crate::cluster::tasks::JoinSet;
 
 const QUERY_PAUSE: Duration = Duration::from_millis(500);
 /// A longer gap between two answers counts as this much, because a leader may have come and gone.

@@ -13,13 +13,13 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::CommandExit;
+use cluster::tasks::JoinSet;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;
 
-use crate::cluster::tasks::JoinSet;
-use crate::run::nemesis::LiveScenario;
-use crate::run::nemesis::control::{Call, Request, Session};
-use crate::run::supervisor::Supervisor;
+use crate::nemesis::LiveScenario;
+use crate::nemesis::control::{Call, Request, Session};
+use crate::supervisor::Supervisor;
 
 /// Serves the control socket. Dropping it closes all connections, which ends the commands of `schism exec`.
 pub(crate) struct Controller<'s> {

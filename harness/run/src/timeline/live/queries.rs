@@ -5,17 +5,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cluster::Cluster;
+use cluster::probe::Probe;
+use cluster::tasks::join_all;
 use itertools::Itertools as _;
+use plan::suite::lacks;
+use plan::targets::Capability;
 use sandbox::isolation::attach::NetworkAccess;
 use serde_json::json;
 
-use crate::cluster::Cluster;
-use crate::cluster::probe::Probe;
-use crate::cluster::tasks::join_all;
-use crate::plan::suite::lacks;
-use crate::plan::targets::Capability;
-use crate::run::nemesis::control::{Answer, Attachment, CallError, Reply, Session};
-use crate::run::supervisor::Supervisor;
+use crate::nemesis::control::{Answer, Attachment, CallError, Reply, Session};
+use crate::supervisor::Supervisor;
 
 /// A paused node uses all of this time.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,14 +1,14 @@
 //! Accepts connections on the control socket. Each has a task, so a slow or silent client delays no other.
 
 use anyhow::Result;
+use cluster::tasks::JoinSet;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
-use crate::cluster::tasks::JoinSet;
-use crate::run::GLANCE;
-use crate::run::nemesis::control::{Call, CallError, PROTOCOL_VERSION, Request, Responder};
+use crate::GLANCE;
+use crate::nemesis::control::{Call, CallError, PROTOCOL_VERSION, Request, Responder};
 
 const REQUEST_BYTES_MAX: u64 = 1 << 20;
 

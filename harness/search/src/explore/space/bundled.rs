@@ -5,15 +5,15 @@ mod usage;
 use std::time::Duration;
 
 use itertools::Itertools as _;
+use plan::fault::{FaultSpec, Tag};
+use plan::suite::Suite;
 use serde_json::{Value, json};
+use settings::{Level, Policy, Sync};
 use workloads::KeyProperty::{Convergence, LostWrites};
 
 use self::usage::add_workloads;
 use super::faults::{self, Offer};
 use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
-use crate::plan::fault::{FaultSpec, Tag};
-use crate::plan::suite::Suite;
-use settings::{Level, Policy, Sync};
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
@@ -152,7 +152,7 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<Offer> {
 fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
         [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
-    crate::plan::through_yaml::convert(&json!({
+    plan::through_yaml::convert(&json!({
         // Replays go to `runs/SUITE`. Under the name `explore` they would take over the link to the latest exploration.
         "suite": "drawn",
         "cluster": {

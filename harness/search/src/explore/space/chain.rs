@@ -11,10 +11,11 @@
 
 use std::time::Duration;
 
+use plan::fault::FaultSpec;
+use plan::suite::Suite;
+
 use super::Choices;
 use super::faults::{self, Offer};
-use crate::plan::fault::FaultSpec;
-use crate::plan::suite::Suite;
 
 /// When the first fault begins, so that nodes have data by then.
 const BEGIN: Duration = Duration::from_millis(500);
@@ -39,7 +40,7 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
         // Only keyspaces say which guarantees hold under two faults of one kind at once.
         let is_own_kind = |it: &&FaultSpec| {
             it.kind() == fault.kind()
-                && !suite.cluster.supports(crate::plan::targets::Capability::Placement)
+                && !suite.cluster.supports(plan::targets::Capability::Placement)
         };
         let ends = suite.faults.iter().filter(is_own_kind).map(FaultSpec::pace);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();

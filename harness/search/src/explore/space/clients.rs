@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Budget, Function, Property};
+use plan::suite::{
+    ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite,
+};
+use plan::targets::Capability;
 use serde_json::json;
 use workloads::{Datatype, Variation};
 
 use super::Choices;
-use crate::plan::suite::{
-    ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite,
-};
-use crate::plan::targets::Capability;
 
 /// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
 const RATE: f64 = 400.0;

@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use plan::fault::FaultSpec;
+use plan::suite::Suite;
 use serde_json::{Value, json};
 
 use super::{Choices, faults, parsed};
-use crate::plan::fault::FaultSpec;
-use crate::plan::suite::Suite;
 
 /// The weight of a run without a condition, beside a weight of 1 for each of its options.
 const USUAL: usize = 5;

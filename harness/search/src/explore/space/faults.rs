@@ -7,14 +7,13 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use itertools::Itertools as _;
+use plan::fault::{FaultSpec, Pace};
+use plan::seed::Seed;
+use plan::suite::{Suite, validate_faults};
+use plan::targets::Capability;
+use plan::{registry, schedule};
 
 use super::{Choices, parsed};
-use crate::plan::fault::{FaultSpec, Pace};
-use crate::plan::registry;
-use crate::plan::schedule;
-use crate::plan::seed::Seed;
-use crate::plan::suite::{Suite, validate_faults};
-use crate::plan::targets::Capability;
 
 /// A fault that a run may draw.
 #[derive(Clone)]
@@ -41,7 +40,7 @@ pub(super) fn catalogue() -> Vec<Offer> {
 }
 
 /// Returns the kinds of faults in the catalogue.
-pub(crate) fn kinds() -> Vec<&'static str> {
+pub fn kinds() -> Vec<&'static str> {
     catalogue().iter().map(|it| it.spec.kind()).unique().collect()
 }
 

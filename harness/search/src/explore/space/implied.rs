@@ -6,16 +6,16 @@
 
 use std::cmp::Reverse;
 
+use ::faults::crash_point::{CrashKind, CrashPoint};
+use ::faults::disk::{Disk, DiskError};
 use itertools::Itertools as _;
+use plan::fault::{AtOnce, FaultSpec, ProcessSpec};
+use plan::scenario::{LIBRARY, Scenario, ScenarioStep};
+use plan::suite::Suite;
 use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Space, clients, parsed};
-use crate::faults::crash_point::{CrashKind, CrashPoint};
-use crate::faults::disk::{Disk, DiskError};
-use crate::plan::fault::{AtOnce, FaultSpec, ProcessSpec};
-use crate::plan::scenario::{LIBRARY, Scenario, ScenarioStep};
-use crate::plan::suite::Suite;
 
 /// Returns the faults of `given`, some replaced by one that they imply, and its admin commands.
 /// Adding them instead would take down more nodes at once than `given` does.

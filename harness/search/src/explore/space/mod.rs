@@ -23,20 +23,17 @@ mod tests;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
+pub(crate) use choices::{Choices, Recipe};
+pub use faults::kinds as fault_kinds;
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::fault::{FaultSpec, Tag};
+use plan::seed::Seed;
+use plan::suite::{PlantedBug, Suite, validate};
+use plan::targets::Capability;
+pub(crate) use scenarios::Opening;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-pub(crate) use choices::{Choices, Recipe};
-pub(crate) use faults::kinds as fault_kinds;
-pub(crate) use scenarios::Opening;
-
-use crate::plan::Plan;
-use crate::plan::fault::{FaultSpec, Tag};
-use crate::plan::seed::Seed;
-use crate::plan::suite::PlantedBug;
-use crate::plan::suite::{Suite, validate};
-use crate::plan::targets::Capability;
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE: Duration = Duration::from_secs(15);
@@ -49,19 +46,19 @@ const DRAWS_MAX: usize = 300;
 
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Space {
+pub struct Space {
     /// The suites to vary. Empty: the bundled store, in any configuration.
-    #[serde(with = "crate::plan::through_yaml")]
-    pub(crate) suites: Vec<Suite>,
+    #[serde(with = "plan::through_yaml")]
+    pub suites: Vec<Suite>,
     /// The numbers of nodes. Empty: that of the suite, or 1 to 7.
-    pub(crate) nodes: Vec<usize>,
+    pub nodes: Vec<usize>,
     /// The kinds of faults. Empty: those of the suite, or all.
-    pub(crate) faults: Vec<String>,
+    pub faults: Vec<String>,
     /// A bug to plant in the bundled store.
-    pub(crate) bug: Option<PlantedBug>,
+    pub bug: Option<PlantedBug>,
     /// Whether this machine cannot intercept the file operations of external servers.
     #[serde(default)]
-    pub(crate) lacks_fuse: bool,
+    pub lacks_fuse: bool,
 }
 
 impl Space {
@@ -73,7 +70,7 @@ impl Space {
     }
 
     /// Refuses a number of nodes or a bug that does not fit a suite, and a fault that no run could have.
-    pub(crate) fn validate(&self) -> Result<()> {
+    pub fn validate(&self) -> Result<()> {
         for suite in &self.suites {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
@@ -210,5 +207,5 @@ fn require_recovery(suite: &mut Suite) {
 /// Reads a part of a suite that is written as in a file.
 #[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
 fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
-    crate::plan::through_yaml::parse_entry(&value).expect("tests draw every option")
+    plan::through_yaml::parse_entry(&value).expect("tests draw every option")
 }

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use itertools::Itertools as _;
+use plan::fault::FaultSpec;
+use plan::scenario::{LIBRARY, ScenarioStep, Trigger};
+use plan::suite::{Placement, Suite, validate, validate_faults};
+use plan::targets::Capability;
 use serde_json::json;
 
 use super::faults::{self, Offer};
 use super::{Choices, Recipe, Space, clients, implied, parsed};
-use crate::plan::fault::FaultSpec;
-use crate::plan::scenario::{LIBRARY, ScenarioStep, Trigger};
-use crate::plan::suite::{Placement, Suite, validate, validate_faults};
-use crate::plan::targets::Capability;
 
 /// The choice of the rare file operation before which a node crashes.
 const RARE_OPERATION: &str = "rare file operation";
@@ -118,7 +118,7 @@ fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
 
 fn prefers_rare_operations(step: &ScenarioStep) -> bool {
     step.fault()
-        .and_then(|it| it.spec.options::<crate::faults::crash_point::CrashPoint>())
+        .and_then(|it| it.spec.options::<::faults::crash_point::CrashPoint>())
         .is_some_and(|it| it.prefer_rare)
 }
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use plan::promises;
+use plan::schedule::PlannedFault;
+use plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
 use serde_json::json;
 
 use super::*;
-use crate::plan::promises;
-use crate::plan::schedule::PlannedFault;
-use crate::plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
 
 fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
     let mut choices = Choices::new(Seed(seed).stream("test"), parent);

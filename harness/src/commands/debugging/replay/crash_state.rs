@@ -1,5 +1,6 @@
 //! Replays a crash state: starts the program on copies of its files.
 
+use batch::executor::Executor;
 use checker::{Finding, Reason};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
@@ -7,7 +8,6 @@ use store_cli::Failure;
 use crate::options::crash_sandbox::{enter_sandbox, failure};
 use crate::options::reproduction::{Reproduction, parse_saved};
 use crate::output::console::{print_error, print_text, style};
-use crate::trials::executor::Executor;
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
 const NOT_STARTED: [&str; 6] = [

@@ -13,7 +13,6 @@ use crate::options::single_run::{check_run, create_directory};
 use crate::output::invocation::{command_name, runs_option};
 use crate::output::result::Reporter;
 use crate::output::terminal::{Terminal, print_header};
-use crate::trials;
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Exact replay")]
@@ -60,7 +59,7 @@ pub(super) fn replay_exactly(
         checkers.words()
     );
     print_header(&plan, &directory, &repeat);
-    let ending = trials::recording::replay(&recording, &directory, stop, &Terminal);
+    let ending = batch::recording::replay(&recording, &directory, stop, &Terminal);
     let code = check_run(&plan, &directory, &ending, &repeat, checkers, None);
     reporter.add_run(directory.path(), &original.to_string_lossy());
     code

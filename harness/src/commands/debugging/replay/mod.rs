@@ -7,14 +7,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use batch::luck::{BugRate, Passes};
+use batch::{Outcome, Seeds};
 use checker::{Signature, Verdict};
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::Plan;
 use results::{RunDirectory, shell_word};
 use store_cli::Failure;
 
 use self::crash_state::check_state;
 use self::exact::{ExactArguments, replay_exactly};
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::check::CheckerOptions;
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::preflight;
@@ -25,9 +28,6 @@ use crate::output::failure::exit_code;
 use crate::output::invocation::{command_name, runs_option};
 use crate::output::result::{Reporter, ResultOptions};
 use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::plan::Plan;
-use crate::trials::luck::{BugRate, Passes};
-use crate::trials::{self, Outcome, Seeds};
 
 /// Arguments of `schism replay`
 #[derive(Debug, Args)]
@@ -154,7 +154,7 @@ fn replay_plan(
         || execution.seeds.is_some()
         || execution.time_limit.is_some()
     {
-        let before = trials::kinds(&reproduction.saved_findings());
+        let before = batch::kinds(&reproduction.saved_findings());
         return replay_many(&plan, &before, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
@@ -174,7 +174,7 @@ fn replay_plan(
 /// Opens the directory of the file `plan`, unless a run has used it.
 fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
     let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
-    if !trials::executor::is_child() || directory.history().exists() {
+    if !batch::executor::is_child() || directory.history().exists() {
         return Err(Failure::usage(anyhow!("--repeat is internal; use --times to repeat a plan")));
     }
     Ok(directory)
@@ -248,7 +248,7 @@ fn format_counts(outcomes: &[Outcome], before: &[Signature]) -> String {
         verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
     let mut counts: BTreeMap<Signature, usize> =
         before.iter().map(|kind| (kind.clone(), 0)).collect();
-    for kind in outcomes.iter().flat_map(|outcome| trials::kinds(&outcome.findings)) {
+    for kind in outcomes.iter().flat_map(|outcome| batch::kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
     let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use bench::compare::text::{figure_cells, summary};
+use bench::compare::{Comparison, FigureChange, PropertyChange, flatten};
 use results::browse::{Catalogue, Difference, ListedRun, Query, State};
 
 use super::listed_run::{PLAN, plan};
 use super::reply::HttpError;
 use super::root::DocumentRoot;
-use crate::trials::compare::text::{figure_cells, summary};
-use crate::trials::compare::{Comparison, FigureChange, PropertyChange, flatten};
 
 /// Renders the difference of the two runs that `query` has chosen.
 pub(super) fn difference(

@@ -9,6 +9,7 @@ use std::io::{self, Read as _};
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster::tasks::{spawn, spawn_blocking};
 use futures_util::stream;
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt as _, Full, StreamBody};
@@ -23,7 +24,6 @@ use tokio::net::TcpListener;
 
 use super::pages::{HTML, Site};
 use super::reply::{HttpError, HttpReply};
-use crate::cluster::tasks::{spawn, spawn_blocking};
 
 /// The names of this machine. Any port may follow, because a tunnel can change it.
 const LOCAL_HOSTS: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];

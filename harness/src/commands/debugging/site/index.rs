@@ -5,9 +5,8 @@
 //! the directory or in a circle.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use results::browse::{Catalogue, ListedRun};
 

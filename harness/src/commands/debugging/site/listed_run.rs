@@ -5,14 +5,13 @@ use std::fs::DirEntry;
 use std::path::Path;
 use std::time::SystemTime;
 
+use batch::kinds;
 use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 use results::Summary;
 use results::browse::{ListedRun, State};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-use crate::trials::kinds;
 
 pub(super) const PLAN: &str = "plan.yaml";
 pub(super) const REPORT: &str = "report.html";
@@ -100,8 +99,7 @@ fn planned(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
 
 /// Reads a plan as plain values, so that one of any release can be read.
 pub(super) fn plan(path: &Path) -> Option<Value> {
-    yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), crate::plan::Plan::BYTES_MAX)
-        .ok()
+    yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), plan::Plan::BYTES_MAX).ok()
 }
 
 /// Reads a JSON file. The error is a note for the list.

@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
+use batch::read;
 use checker::Finding;
 use percent_encoding::percent_decode_str;
 use results::View;
@@ -15,7 +16,6 @@ use super::difference::difference;
 use super::index::RunIndex;
 use super::reply::{HttpError, HttpReply};
 use super::root::DocumentRoot;
-use crate::trials::read;
 
 /// The media type of pages.
 pub(super) const HTML: &str = "text/html; charset=utf-8";

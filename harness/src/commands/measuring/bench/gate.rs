@@ -4,6 +4,11 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
+use batch::Seeds;
+use batch::subject::{Document, Subject};
+use bench::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
+use bench::compare::{Conditions, FEWEST_RUNS, Round, Turns, conditions, read_rounds};
+use bench::definition::{Benchmark, Pace};
 use checker::{Ruling, Undecided};
 use clap::Args;
 use clap::parser::ValueSource;
@@ -21,11 +26,6 @@ use crate::options::waive::refuse_known_gaps;
 use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::bench::{Benchmark, Pace};
-use crate::trials::Seeds;
-use crate::trials::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
-use crate::trials::compare::{Conditions, FEWEST_RUNS, Round, Turns, conditions, read_rounds};
-use crate::trials::subject::{Document, Subject};
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that each round gets in another way.

@@ -7,18 +7,23 @@ use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 
 use anyhow::{Result, ensure};
+use bench::definition::{Benchmark, Options, Threshold};
+use bench::runner::{Conclusion, Servers, Session};
 use checker::{Gap, Reason, Ruling, WaiverSyntax};
 use clap::Args;
+use cluster::network_mode::NetworkMode;
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::seed::Seed;
 use procfs::Current as _;
 use results::batch::Run;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunInfo, Style};
+use run::pipeline::{SealOnDrop, setup, until_signal};
 use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::input::{seed, suite_text};
 use crate::options::preflight;
 use crate::options::waive::{WaiveOption, refuse_known_gaps};
@@ -28,11 +33,6 @@ use crate::output::invocation::command_line;
 use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
 use crate::output::result::{Reporter, ResultOptions};
 use crate::output::terminal::Terminal;
-use crate::plan::Plan;
-use crate::plan::bench::{Benchmark, Options, Threshold};
-use crate::plan::seed::Seed;
-use crate::run::bench::{Conclusion, Servers, Session};
-use crate::run::pipeline::{SealOnDrop, setup, until_signal};
 
 const EXAMPLES: &str = "\
 Operations are scheduled at the target rate whether or not earlier ones have ended, and latencies

@@ -7,18 +7,18 @@ use checker::Verdict;
 use clap::Args;
 use clap::builder::ArgPredicate;
 use itertools::Itertools as _;
+use plan::registry;
+use plan::suite::Embedded;
 use results::Style;
 use results::batch::{Run, Scope};
 use results::sweep::dynamo::Tradeoffs;
 use store_cli::Failure;
+use sweep::{DynamoTable, Measurements, Subject};
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::execution::conclude;
 use crate::output::console::{print_error, print_text, style};
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::registry;
-use crate::plan::suite::Embedded;
-use crate::trials::sweep::{DynamoTable, Measurements, Subject};
 
 /// The name under which the cases are reported.
 const SUITE: &str = "dynamo";

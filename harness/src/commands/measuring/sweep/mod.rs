@@ -6,28 +6,26 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use batch::executor::read_results;
 use checker::{Reason, Undecided, Verdict, WaiverSyntax};
 use clap::{Args, Subcommand};
+use cluster::network_mode::NetworkMode;
 use itertools::Itertools as _;
+use plan::suite::{Embedded, SuiteError};
+use plan::words::duration_or_seconds;
 use results::Style;
 use results::batch::Run;
 use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
+use sweep::{Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary};
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::waive::WaiveOption;
 use crate::output::console::{print_error, print_text, print_verbatim, style};
 use crate::output::invocation::command_line;
 use crate::output::profile::warn_about_measurements;
 use crate::output::result::{Reporter, ResultOptions};
-use crate::plan::suite::{Embedded, SuiteError};
-use crate::plan::words::duration_or_seconds;
-use crate::trials::executor::read_results;
-use crate::trials::sweep::{
-    Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary,
-};
 
 const EXAMPLES: &str = "\
 The page shows for each configuration under each fault: observed and predicted properties,

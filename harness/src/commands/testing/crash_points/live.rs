@@ -2,21 +2,21 @@
 
 use std::time::Instant;
 
+use batch::{Outcome, kinds};
 use checker::Verdict;
+use faults::crash_point::{CrashKind, CrashPoint};
+use plan::Plan;
+use plan::suite::Suite;
 use results::batch::{Run, Scope};
+use search::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::faults::crash_point::{CrashKind, CrashPoint};
 use crate::options::execution::conclude;
 use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::Reporter;
-use crate::plan::Plan;
-use crate::plan::suite::Suite;
-use crate::trials::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
-use crate::trials::{Outcome, kinds};
 
 /// Enumerates the crash points for each seed, and prints the results.
 pub(super) fn enumerate(

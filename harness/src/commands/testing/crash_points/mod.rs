@@ -8,13 +8,19 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::{Args, ValueEnum};
+use cluster::network_mode::NetworkMode;
 use crash::{Commands, Fault, Options, SubjectSpec};
+use faults::crash_point::{CrashKind, CrashPoint, CrashPointSpec};
+use plan::Plan;
+use plan::fault::{AtOnce, FaultSpec, FilePattern};
+use plan::suite::{Suite, SuiteError, known_failures, validate};
+use plan::words::duration_or_seconds;
 use sandbox::disk::recording::Model;
+use search::crash_points::live::Enumeration;
+use search::crash_points::server::needs_live_runs;
 use store_cli::Failure;
 
 pub(crate) use self::recorded::worker;
-use crate::cluster::network_mode::NetworkMode;
-use crate::faults::crash_point::{CrashKind, CrashPoint, CrashPointSpec};
 use crate::options::crash_sandbox::enter_sandbox;
 use crate::options::execution::ExecutorOptions;
 use crate::options::input::{load_suite, suite_text};
@@ -23,12 +29,6 @@ use crate::output::console::print_error;
 use crate::output::invocation::command_name;
 use crate::output::result::{Reporter, ResultOptions, SnapshotForm};
 use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::plan::Plan;
-use crate::plan::fault::{AtOnce, FaultSpec, FilePattern};
-use crate::plan::suite::{Suite, SuiteError, known_failures, validate};
-use crate::plan::words::duration_or_seconds;
-use crate::trials::crash_points::live::Enumeration;
-use crate::trials::crash_points::server::needs_live_runs;
 
 const AFTER_HELP: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
@@ -216,7 +216,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
     match suite_text(name) {
         Ok(text) if Commands::is_in(&text) => {
-            crate::plan::references::register(Some(name), &text);
+            plan::references::register(Some(name), &text);
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
             known_failures::validate_without_server(&commands.known_failures)
@@ -288,10 +288,7 @@ fn test_server(
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
     let (model, home) = (options.model, options.home.clone());
     let subject = |seed| {
-        Ok(SubjectSpec::Server(crate::plan::references::to_yaml(&Plan::resolve(
-            suite.clone(),
-            seed,
-        ))?))
+        Ok(SubjectSpec::Server(plan::references::to_yaml(&Plan::resolve(suite.clone(), seed))?))
     };
     if live_reason.is_none()
         && let Some(code) = recorded::search(arguments, &executor, options, reporter, &subject)?

@@ -1,8 +1,10 @@
 //! Runs a search over a recording, and serves as a worker.
 
 use anyhow::Result;
+use batch::executor::{Executor, Stop};
 use checker::Verdict;
 use crash::{Monitor, Options, Search, SubjectSpec};
+use search::crash_points::server;
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
@@ -11,8 +13,6 @@ use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
 use crate::output::invocation::command_line;
 use crate::output::result::Reporter;
-use crate::trials::crash_points::server;
-use crate::trials::executor::{Executor, Stop};
 
 /// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
 pub(super) fn search(

@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use batch::runs::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
+use batch::{Seeds, home};
 use clap::Args;
 use results::batch::Run;
+use run::pipeline::setup;
 use store_cli::Failure;
 
 use super::options::RunOptions;
@@ -20,9 +23,6 @@ use crate::output::invocation::command_name;
 use crate::output::result::{Reporter, ResultFormat};
 use crate::output::snapshot::SnapshotDirectory;
 use crate::output::terminal::Terminal;
-use crate::run::pipeline::setup;
-use crate::trials::batch::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
-use crate::trials::{Seeds, home};
 
 /// The options of `schism run` that make a batch.
 #[derive(Debug, Default, PartialEq, Args)]

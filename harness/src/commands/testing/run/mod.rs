@@ -8,12 +8,14 @@ mod options;
 use std::path::PathBuf;
 
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::Plan;
 use results::shell_word;
+use run::pipeline::setup;
 use store_cli::Failure;
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::input::seed;
 use crate::options::preflight;
 use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
@@ -23,8 +25,6 @@ use crate::output::result::{Reporter, ResultOptions};
 use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
 use crate::output::terminal::Terminal;
 use crate::output::{github, help};
-use crate::plan::Plan;
-use crate::run::pipeline::setup;
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]

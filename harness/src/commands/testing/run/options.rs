@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use cluster::network_mode::NetworkMode;
+use plan::suite::Suite;
 use store_cli::Failure;
 
-use crate::cluster::network_mode::NetworkMode;
 use crate::options::check::CheckerOptions;
 use crate::options::input::load_suite_with;
 use crate::options::preflight;
 use crate::options::variables::VariableOptions;
 use crate::options::waive::WaiveOption;
 use crate::output::invocation::default_runs;
-use crate::plan::suite::Suite;
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]

@@ -6,7 +6,6 @@ use std::fmt::Display;
 use std::fs;
 
 use super::nodes::Nodes;
-
 use crate::workspace::{Workspace, assert_has, expect};
 
 /// In sorted order.

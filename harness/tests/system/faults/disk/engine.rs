@@ -11,7 +11,7 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use harness::plan::fault::{Decay, Point};
+use plan::fault::{Decay, Point};
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use sandbox::disk::{FaultyDisk, Hits, Lost, Orders, Remains, damage, lose_power};

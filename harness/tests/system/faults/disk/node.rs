@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use harness::plan::fault::Decay;
+use plan::fault::Decay;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use sandbox::disk::{Hits, Lost, Orders, Remains, damage, lose_power};

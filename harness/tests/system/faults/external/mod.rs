@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use harness::plan::skew::Skew;
 use jiff::SignedDuration;
+use plan::skew::Skew;
 use sandbox::clock::{ClockController, preload};
 use serde_json::json;
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use harness::plan::fault::catalogue;
+use plan::fault::catalogue;
 use serde_json::{Value, json};
 
 use crate::require;

@@ -1,7 +1,7 @@
 //! Tests roles: start order, selection by role, and the private `/tmp`.
 
-use harness::plan::Plan;
-use harness::plan::suite::Suite;
+use plan::Plan;
+use plan::suite::Suite;
 use serde_json::{Value, json};
 
 use super::{SERVE, assert_has, assert_refused, run, shell, suite, yaml};

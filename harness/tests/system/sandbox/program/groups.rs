@@ -5,9 +5,9 @@ use std::net::{Ipv4Addr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use harness::cluster::network::fabric::Fabric;
-use harness::plan::grudge::Grudge;
-use harness::plan::impairment::Impairment;
+use cluster::network::fabric::Fabric;
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
 use sandbox::network::nftables::Firewall;
 
 use super::impaired::{await_carried, one};

@@ -7,9 +7,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use harness::cluster::network::fabric::{CLIENTS, Carried, Fabric, HARNESS_ADDRESS};
-use harness::plan::grudge::Grudge;
-use harness::plan::impairment::Impairment;
+use cluster::network::fabric::{CLIENTS, Carried, Fabric, HARNESS_ADDRESS};
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
 
 use super::network::{await_dropped, cut_one_way, datagrams, heard, listen, timed};
 use super::{DEADLINE, SEED, names, say};

@@ -19,10 +19,10 @@ use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use harness::plan::seed::Seed;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
+use plan::seed::Seed;
 use sandbox::isolation;
 use sandbox::isolation::Inside;
 

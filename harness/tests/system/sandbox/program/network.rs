@@ -8,8 +8,8 @@ use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use harness::cluster::network::fabric::Fabric;
-use harness::plan::grudge::Grudge;
+use cluster::network::fabric::Fabric;
+use plan::grudge::Grudge;
 
 use super::node::{ask, start_echo};
 use super::{DEADLINE, PORT, SEED, names, say};

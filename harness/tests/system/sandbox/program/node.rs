@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use harness::cluster::network::fabric::Fabric;
-use harness::plan::grudge::Grudge;
-use harness::plan::impairment::Impairment;
+use cluster::network::fabric::Fabric;
+use plan::grudge::Grudge;
+use plan::impairment::Impairment;
 use sandbox::process::{NodeProcess, Start};
 
 use super::{DEADLINE, PORT, SEED, names, say};

@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
+use cluster::Cluster;
 use logs::LogReader;
+use plan::fault::Tag;
+use plan::scenario::{ScenarioStep, Trigger, validate_step};
 use regex_lite::Regex;
 use serde_json::json;
 
 use super::{Binding, CallState, LiveScenario, OpenCall};
-use crate::cluster::Cluster;
-use crate::plan::fault::Tag;
-use crate::plan::scenario::{ScenarioStep, Trigger, validate_step};
-use crate::run::nemesis::control::{Answer, CallError};
-use crate::run::nemesis::scenario::RoundContext;
-use crate::run::nemesis::scenario::trigger::Listener;
+use crate::nemesis::control::{Answer, CallError};
+use crate::nemesis::scenario::RoundContext;
+use crate::nemesis::scenario::trigger::Listener;
 
 impl LiveScenario {
     pub(super) fn await_event(

@@ -2,21 +2,21 @@
 
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
+use plan::fault::selector::Bindings;
+use plan::fault::{Act, Tag};
+use plan::scenario::live::validate_together;
+use plan::scenario::{FaultStep, ScenarioStep, Trigger};
+use plan::schedule::PlannedFault;
 use sandbox::clock::SKEWS_MAX;
 use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
-use crate::plan::fault::selector::Bindings;
-use crate::plan::fault::{Act, Tag};
-use crate::plan::scenario::live::validate_together;
-use crate::plan::scenario::{FaultStep, ScenarioStep, Trigger};
-use crate::plan::schedule::PlannedFault;
-use crate::run::nemesis::control::CallError::{Failed, Refused};
-use crate::run::nemesis::control::{ALL_FAULTS, Answer};
-use crate::run::nemesis::fault::FaultProgress;
-use crate::run::nemesis::scenario::RoundContext;
-use crate::run::nemesis::scenario::round::{StepFault, conflict};
-use crate::run::nemesis::{ActiveFault, Nemesis};
+use crate::nemesis::control::CallError::{Failed, Refused};
+use crate::nemesis::control::{ALL_FAULTS, Answer};
+use crate::nemesis::fault::FaultProgress;
+use crate::nemesis::scenario::RoundContext;
+use crate::nemesis::scenario::round::{StepFault, conflict};
+use crate::nemesis::{ActiveFault, Nemesis};
 
 type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 

@@ -12,22 +12,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use cluster::Cluster;
+use cluster::leadership::LeaderQuery;
+use plan::fault::selector::{Bindings, require_leader};
+use plan::scenario::live::Recording;
+use plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
+use plan::suite::{Step, ValidationError};
+use plan::targets::Capability;
+use plan::through_yaml::parse_entry;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::RoundContext;
 use super::round::{ImpossibleStep, Round};
 use super::trigger::Listener;
-use crate::cluster::Cluster;
-use crate::cluster::leadership::LeaderQuery;
-use crate::plan::fault::selector::{Bindings, require_leader};
-use crate::plan::scenario::live::Recording;
-use crate::plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
-use crate::plan::suite::{Step, ValidationError};
-use crate::plan::targets::Capability;
-use crate::plan::through_yaml::parse_entry;
-use crate::run::nemesis::Nemesis;
-use crate::run::nemesis::control::{Answer, CallError, Responder, StepRequest};
+use crate::nemesis::Nemesis;
+use crate::nemesis::control::{Answer, CallError, Responder, StepRequest};
 
 /// The longest recorded pause while no fault is active.
 const IDLE_MAX: Duration = Duration::from_secs(10);

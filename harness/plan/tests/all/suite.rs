@@ -1,6 +1,8 @@
 //! Tests which suites are accepted, and with which message others are refused.
 
-use super::*;
+use std::time::Duration;
+
+use plan::suite::*;
 
 fn smoke() -> String {
     EMBEDDED[0].text.to_owned()
@@ -24,13 +26,13 @@ fn every_embedded_suite_is_valid() {
 
 #[test]
 fn every_bug_has_a_suite_that_plants_it() {
-    for bug in crate::plan::registry::bugs() {
+    for bug in plan::registry::bugs() {
         let embedded = Embedded::named(bug.name).unwrap_or_else(|| panic!("{bug} has none"));
         let suite = Suite::parse(embedded.name, embedded.text).expect("it is valid");
         assert_eq!(suite.bug, Some(bug));
         assert_eq!(suite.clone().healthy().bug, None);
     }
-    assert_eq!(OF_BUGS.len(), crate::plan::registry::bugs().len());
+    assert_eq!(OF_BUGS.len(), plan::registry::bugs().len());
 }
 
 #[test]
@@ -149,10 +151,13 @@ fn a_fault_that_could_not_do_what_it_says_is_refused() {
 fn a_wipe_is_read_and_refused_like_the_other_faults_of_processes() {
     let read = smoke().replacen("- kill: {", "- wipe: { nodes: [n2],", 1);
     let suite = Suite::parse("smoke.yaml", &read).expect("valid");
-    let Some(spec) = suite.faults[1].options::<crate::faults::wipe::Wipe>() else {
+    let Some(spec) = suite.faults[1].options::<faults::wipe::Wipe>() else {
         panic!("{:?}", suite.faults)
     };
-    assert_eq!((spec.nodes.as_slice(), spec.lasting), (&["n2".to_owned()][..], one_second()));
+    assert_eq!(
+        (spec.nodes.as_slice(), spec.lasting),
+        (&["n2".to_owned()][..], Duration::from_secs(1))
+    );
     let refused = complaint("- kill: {", "- wipe: { nodes: [n9],");
     assert!(refused.contains("faults[1].wipe.nodes[0]: there is no node `n9`"), "{refused}");
     let refused = complaint("- kill: { every: 3s", "- wipe: { every: 3h");

@@ -2,9 +2,9 @@
 
 use crash::Monitor;
 use results::printable;
+use run::progress::status_line;
 
-use crate::run::progress::status_line;
-use crate::trials::executor::{Executor, LOG_INTERVAL};
+use super::{Executor, LOG_INTERVAL};
 
 impl Monitor for Executor {
     fn is_stopped(&self) -> bool {

@@ -8,12 +8,12 @@ mod keys;
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
+use plan::Plan;
+use plan::suite::{Load, Suite};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::keys::Key;
-use crate::plan::Plan;
-use crate::plan::suite::{Load, Suite};
 
 /// The contents of `defaults.yaml`, which describes each field.
 #[derive(Deserialize)]
@@ -65,7 +65,7 @@ impl Table {
         let workloads = schema["definitions"]["Workload"]["properties"].as_object().unwrap().keys();
         let workloads =
             workloads.map(|it| ("workloads", json!({ "workload": { it: {} }, "clients": 2 })));
-        let faults = crate::plan::fault::catalogue()
+        let faults = plan::fault::catalogue()
             .iter()
             .map(|it| ("faults", serde_yaml::from_str(it.example).unwrap()));
         let derived = workloads.chain(faults).filter_map(|(list, entry)| {
@@ -137,7 +137,7 @@ fn change(key: &Key<'_>, mut absent: Value, written: &Value, is_kept: bool) -> O
 
 #[test]
 fn a_default_that_is_written_down_changes_nothing() {
-    let (schema, table) = (super::schema(), Table::read());
+    let (schema, table) = (plan::schema::schema(), Table::read());
     let (mut checked, mut failures) = (BTreeSet::new(), Vec::new());
     for (index, sample) in table.all_samples(&schema).iter().enumerate() {
         let original = plan(&sample.suite).unwrap_or_else(|it| panic!("sample {index}: {it}"));
@@ -167,7 +167,7 @@ fn a_default_that_is_written_down_changes_nothing() {
 
 #[test]
 fn every_entry_of_the_table_names_a_key() {
-    let (schema, table) = (super::schema(), Table::read());
+    let (schema, table) = (plan::schema::schema(), Table::read());
     let keys = keys::all(&schema);
     let of_samples = table.samples.iter().flat_map(|it| it.defaults.keys());
     let patterns = of_samples.chain(table.defaults.keys()).chain(table.unwritable.keys());
